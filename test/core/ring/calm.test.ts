@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { Simulation } from '../../../src/simulation/index.ts';
 
-describe('a calm ring of several browsers', () => {
-  it('stabilizes a third as often, and notices a crash within two seconds', () => {
+describe('a ring of several browsers whose membership is stable', () => {
+  it('sends a third as many fix messages after a while, and notices a crash within two seconds', () => {
     const sim = new Simulation({ seed: 1, slotCount: 4, hasCodec: false });
     const hosts = [sim.addPeer(), sim.addPeer(), sim.addPeer()];
     let fixCount = 0;

@@ -43,7 +43,7 @@ describe('FailureDetector', () => {
     expect(detector.isSuspected(peer)).to.equal(true);
   });
 
-  it('suspects nobody when its own tick came late, until they had time to answer', () => {
+  it('gives peers time to answer after its own tick came late', () => {
     const { detector, out } = watching();
     out.now += 60_000;
     detector.onTick(out);
@@ -51,7 +51,7 @@ describe('FailureDetector', () => {
     expect(silenceUntilSuspected(detector, out, 900)).to.equal(null);
   });
 
-  it('takes a suspicion back at any sign of life, and is more patient each time', () => {
+  it('ends a suspicion on any message, and lengthens the timeout each time', () => {
     const { detector, out } = watching();
     const silences: number[] = [];
     for (let i = 0; i < 4; i++) {
@@ -62,7 +62,7 @@ describe('FailureDetector', () => {
     for (let i = 1; i < 4; i++) expect(silences[i]).to.be.above(silences[i - 1]!);
   });
 
-  it('says once that a peer is suspected, and nothing of one that it forgot', () => {
+  it('reports a suspicion once, and nothing for a peer that it no longer watches', () => {
     const { detector, out } = watching();
     silenceUntilSuspected(detector, out, 10_000);
     expect(silenceUntilSuspected(detector, out, 10_000)).to.equal(null);
@@ -71,7 +71,7 @@ describe('FailureDetector', () => {
     expect(out.take().events).to.deep.equal([]);
   });
 
-  it('judges a far peer that becomes near anew', () => {
+  it('restarts the timeout of a distant peer that becomes a neighbour', () => {
     const { detector, out } = watching(false);
     for (let i = 0; i < 10; i++) {
       out.now += tickMs;
@@ -82,13 +82,13 @@ describe('FailureDetector', () => {
     expect(out.take().events).to.deep.equal([]);
   });
 
-  it('is certain when the lock of the other tab is free', () => {
+  it('suspects a peer with certainty when its Web Lock is released', () => {
     const { detector, out } = watching();
     detector.onEvidence(peer, 'lockReleased', out);
     expect(out.take().events).to.deep.equal([{ type: 'detector.suspect', peer, isCertain: true }]);
   });
 
-  it('lets a peer be silent whose end a lock tells, and asks it seldom', () => {
+  it('pings a peer rarely, and tolerates its silence, while its Web Lock is held', () => {
     const { detector, out } = watching();
     detector.onEvidence(peer, 'lockHeld', out);
     let [tickCount, pingCount] = [0, 0];
@@ -106,7 +106,7 @@ describe('FailureDetector', () => {
     expect(tickCount, 'hardly more than one a second').to.be.below(180);
   });
 
-  it('does not take a page at rest for a busy one because its timers have some slack', () => {
+  it('sends an extra heartbeat only if its tick is later than the timer slack', () => {
     const { detector, out } = watching();
     detector.onEvidence(peer, 'lockHeld', out);
     for (let i = 0; i < 5; i++) {
@@ -122,7 +122,7 @@ describe('FailureDetector', () => {
     expect(out.take().sent, 'one that is late says that it is there').to.have.length(1);
   });
 
-  it('suspects a peer that hangs, though its lock is held, as soon as any other once it is asked', () => {
+  it('suspects a hung peer whose lock is held after the usual timeout, once it has a request for it', () => {
     const { detector, out } = watching();
     detector.onEvidence(peer, 'lockHeld', out);
     out.now = 1_100; // In the middle of a rest.
@@ -138,7 +138,7 @@ describe('FailureDetector', () => {
     expect(out.now - askedMs).to.equal(silenceUntilSuspected(other.detector, other.out, 10_000));
   });
 
-  it('asks a peer whether it is there when it leaves upkeep without an answer', () => {
+  it('suspects a peer whose lock is held if it does not answer an upkeep message', () => {
     const { detector, out } = watching();
     detector.onEvidence(peer, 'lockHeld', out);
     out.now = 1_100;
@@ -146,14 +146,14 @@ describe('FailureDetector', () => {
     expect(silenceUntilSuspected(detector, out, 3_000)).to.be.below(2_500);
   });
 
-  it('watches another run of the peer like any other, until its lock is known to be held', () => {
+  it('uses the usual timeout for a new run of a peer until its lock is known to be held', () => {
     const { detector, out } = watching();
     detector.onEvidence(peer, 'lockHeld', out);
     detector.watch(peer, out);
     expect(silenceUntilSuspected(detector, out, 2_000)).to.be.a('number');
   });
 
-  it('is the less patient the more speaks against a peer, and forgets that at a sign of life', () => {
+  it('shortens the timeout with stronger evidence, and resets it on a message', () => {
     const silences = ([null, 'disconnected', 'closed'] as const).map(evidence => {
       const { detector, out } = watching();
       if (evidence) detector.onEvidence(peer, evidence, out);
@@ -171,7 +171,7 @@ describe('FailureDetector', () => {
     expect(silenceUntilSuspected(detector, out, 10_000)).to.equal(silences[0]);
   });
 
-  it('asks a peer that something speaks against at once', () => {
+  it('pings a peer at once when its link is disconnected', () => {
     const { detector, out } = watching();
     out.now += 100;
     detector.onEvidence(peer, 'disconnected', out);
@@ -223,7 +223,7 @@ describe('FailureDetector', () => {
     expect(suspected).to.deep.equal([]);
   });
 
-  it('suspects the last peer it has though its ticks are throttled and nothing else happens', () => {
+  it('suspects its only peer although its ticks are throttled and no message arrives', () => {
     const { detector, out } = watching();
     let suspectedAfter = 0;
     for (let ticks = 1; ticks <= 5 && suspectedAfter === 0; ticks++) {
@@ -234,7 +234,7 @@ describe('FailureDetector', () => {
     expect(suspectedAfter).to.equal(2); // The first one may have been a sleep.
   });
 
-  it('does not take an outage for a round trip', () => {
+  it('does not count an outage as round-trip time', () => {
     const { detector, out } = watching();
     out.now = 40;
     detector.onMessage(peer, { type: 'detector.pong', sentMs: 0 }, out);
@@ -253,7 +253,7 @@ describe('FailureDetector', () => {
     expect(detector.roundTripMs(peer)).to.equal(40);
   });
 
-  it('waits longer for a peer whose answers take longer, or differ more', () => {
+  it('waits longer for a peer whose round trips are longer or vary more', () => {
     const silenceAfter = (roundTripsMs: readonly number[]): number => {
       const { detector, out } = watching();
       for (const roundTripMs of [...roundTripsMs, ...roundTripsMs, ...roundTripsMs]) {
@@ -272,14 +272,14 @@ describe('FailureDetector', () => {
     expect(silenceAfter([20, 1_200])).to.be.above(fastMs);
   });
 
-  it('lets nobody seem slower than the slowest links are', () => {
+  it('caps the measured round-trip time at four seconds', () => {
     const { detector, out } = watching();
     out.now = 60_000;
     detector.onMessage(peer, { type: 'detector.pong', sentMs: 100 }, out);
     expect(detector.roundTripMs(peer)).to.be.at.most(4_000);
   });
 
-  it('measures round trips, and believes no pong that it cannot have asked for', () => {
+  it('measures round trips, and ignores a pong with a time in the future', () => {
     const { detector, out } = watching();
     out.now = 500;
     detector.onMessage(peer, { type: 'detector.pong', sentMs: 501 }, out);

@@ -25,7 +25,7 @@ const terms = { foundedAtMs: 1, founder: 'nobody' as PeerId, degree: 4, slotCoun
 
 const ROWS: readonly Row[] = [
   {
-    when: 'a place that this peer never asked for',
+    when: 'an unsolicited joinOk',
     counter: 'ring.strangeJoinOk',
     from: 'far',
     message: ({ self, pred, far }) => ({
@@ -39,13 +39,13 @@ const ROWS: readonly Row[] = [
     }),
   },
   {
-    when: 'a new successor that speaks for another',
+    when: 'a newSucc that names another sender',
     counter: 'ring.strangeSource',
     from: 'far',
     message: ({ succ }) => ({ type: 'ring.newSucc', src: succ, successors: [] }),
   },
   {
-    when: 'a new successor of another network',
+    when: 'a newSucc from another network',
     counter: 'ring.otherNetwork',
     from: 'far',
     message: ({ far }) => ({ type: 'ring.newSucc', src: far, net: 1, successors: [] }),
@@ -57,67 +57,67 @@ const ROWS: readonly Row[] = [
     message: ({ far }) => ({ ...fixOf(far), net: 1 }),
   },
   {
-    when: 'a question for a lost peer from another network',
+    when: 'a predQuery from another network',
     counter: 'ring.otherNetwork',
     from: 'far',
     message: ({ far, pred }) => ({ type: 'ring.predQuery', src: far, net: 1, dead: pred.peer }),
   },
   {
-    when: 'a fix that speaks for another',
+    when: 'a fix that names another sender',
     counter: 'ring.strangeSource',
     from: 'far',
     message: ({ pred }) => fixOf(pred),
   },
   {
-    when: 'an answer to a fix that speaks for another',
+    when: 'a fixOk that names another sender',
     counter: 'ring.strangeSource',
     from: 'far',
     message: ({ succ }) => ({ type: 'ring.fixOk', src: succ, closer: null, successors: [] }),
   },
   {
-    when: 'a refusal by who follows this peer after all',
+    when: 'a refusing newSuccAck that names this peer as the successor',
     counter: 'ring.strangeNewSuccAck',
     from: 'far',
     message: ({ self }) => ({ type: 'ring.newSuccAck', isAccepted: false, succ: self }),
   },
   {
-    when: 'a refusal for somebody who is no nearer than the predecessor',
+    when: 'a refusing newSuccAck that names a peer no nearer than the predecessor',
     counter: 'ring.newSuccAckLate',
     from: 'far',
     message: ({ succ }) => ({ type: 'ring.newSuccAck', isAccepted: false, succ }),
   },
   {
-    when: 'the farewell of somebody who does not follow this peer',
+    when: 'a predNoMore from a peer that is not a predecessor',
     counter: 'ring.predNoMoreOfStranger',
     from: 'far',
     message: () => ({ type: 'ring.predNoMore' }),
   },
   {
-    when: 'successors told by somebody else than the successor',
+    when: 'a successor list from a peer that is not the successor',
     counter: 'ring.formerSuccessor',
     from: 'far',
     message: ({ far }) => ({ type: 'ring.successors', src: far, successors: [], hopsLeft: 1 }),
   },
   {
-    when: 'a question for a lost peer in the name of another',
+    when: 'a predQuery that names another sender',
     counter: 'ring.strangeSource',
     from: 'far',
     message: ({ succ, pred }) => ({ type: 'ring.predQuery', src: succ, dead: pred.peer }),
   },
   {
-    when: 'word that the predecessor is there, which nobody doubted',
+    when: 'an unsolicited predAlive',
     counter: 'ring.predAliveUnasked',
     from: 'far',
     message: ({ pred }) => ({ type: 'ring.predAlive', pred }),
   },
   {
-    when: 'a hint at somebody outside its range',
+    when: 'a predHint for a peer outside its range',
     counter: 'ring.hintUnwanted',
     from: 'pred',
     message: ({ succ }) => ({ type: 'ring.predHint', pred: succ, succ: null }),
   },
   {
-    when: 'a hello in the name of another',
+    when: 'a hello that names another sender',
     counter: 'ring.strangeSource',
     from: 'far',
     message: ({ succ }) => ({ type: 'ring.hello', src: succ, terms, wantsAnswer: false }),
@@ -135,7 +135,7 @@ const ROWS: readonly Row[] = [
     }),
   },
   {
-    when: 'a merge that does not begin at whom it is for',
+    when: 'a mergeLookup whose trail does not begin at its target',
     counter: 'ring.strangeMergeLookup',
     from: 'succ',
     message: ({ succ, far }) => ({
@@ -153,13 +153,13 @@ const ROWS: readonly Row[] = [
     message: ({ pred, succ }) => ({ type: 'ring.tryMerge', cpred: pred, csucc: succ, depth: 1 }),
   },
   {
-    when: 'word of a merge that does not lead back over its sender',
+    when: 'a mergeHint whose path does not lead over its sender',
     counter: 'ring.strangeHint',
     from: 'far',
     message: ({ succ }) => ({ type: 'ring.mergeHint', target: succ, way: [succ.peer], rounds: 1 }),
   },
   {
-    when: 'an answer that was never asked for',
+    when: 'an answer to an unknown request',
     counter: 'route.answerLate',
     from: 'far',
     message: ({ self, far }) => ({
@@ -170,13 +170,13 @@ const ROWS: readonly Row[] = [
     }),
   },
   {
-    when: 'a pong from before its clock began',
+    when: 'a pong with a time in the future',
     counter: 'detector.strangePong',
     from: 'far',
     message: () => ({ type: 'detector.pong', sentMs: 10 ** 12 }),
   },
   {
-    when: 'an answer of a negotiation that is over',
+    when: 'a signaling answer for an ended session',
     counter: 'link.signalLate',
     from: 'succ',
     message: ({ self, far }) => ({
@@ -208,7 +208,7 @@ const ROWS: readonly Row[] = [
     }),
   },
   {
-    when: 'word that nobody knew a way for an offer that it has given up',
+    when: 'an unreachable notice for an abandoned offer',
     counter: 'link.unreachableLate',
     from: 'succ',
     message: ({ self, far }) => ({
@@ -237,7 +237,7 @@ describe('a peer of the ring that ignores a message', () => {
   const cast: Cast = { self, succ, pred, far };
 
   for (const { when, counter, from, message } of ROWS) {
-    it(`counts ${when} as ${counter}, and stays where it was`, () => {
+    it(`counts ${when} as ${counter}, and keeps its position and neighbours`, () => {
       const before = peer.counters.get(counter) ?? 0;
       sim.inject(host, cast[from].peer, encodeMessage(message(cast)));
       expect(peer.counters.get(counter)).to.equal(before + 1);

@@ -204,8 +204,8 @@ function acceptorDies(first: Name, second: Name): void {
  * Goal: every interleaving of the join table ends as the table says, and no two peers claim the
  * same identifiers on the way there. Method: whole peers, with every message delivered by hand.
  */
-describe('the join table', () => {
-  it('C1: a request that reaches another than the owner is handed on, with no link to it', () => {
+describe('the interleavings of a join (p precedes the joiner q, r is the owner of its range, s follows r)', () => {
+  it('C1: a request that reaches another peer is forwarded to the owner, which dials the joiner', () => {
     reachesAnother('p');
     reachesAnother('o');
     reachesAnother('s');
@@ -216,7 +216,7 @@ describe('the join table', () => {
    * The table asks for its successor, which has no part in that step; if it is lost, too, the joiner
    * gets a list of successors that is shorter by one.
    */
-  it('C2: an owner that doubts its predecessor says "later", and grants it later', () => {
+  it('C2: an owner that suspects its predecessor answers joinLater, and grants the retry', () => {
     const world = perfectRing();
     world.crash('p');
     world.run(700); // Or it would suspect all of them at the same moment, and be isolated.
@@ -236,7 +236,7 @@ describe('the join table', () => {
   });
 
   /** The owner begins to leave while the link to the joiner is being made. */
-  it('C2: an owner that has begun to leave gives no place away, though the link is there', () => {
+  it('C2: an owner that has begun to leave grants no position when the link to the joiner opens', () => {
     const world = perfectRing();
     world.holdOpenings();
     world.join('q', Q, ['s']);
@@ -254,7 +254,7 @@ describe('the join table', () => {
   });
 
   /** Who is still joining keeps the request until it has a place, and then answers it. */
-  it('C2: a peer that is joining itself keeps a request until it has a place', () => {
+  it('C2: a peer that is itself joining holds a request until it has its position', () => {
     const world = perfectRing();
     granted(world, 'q2', Q2);
     world.join('q1', Q1, ['q2']);
@@ -269,7 +269,7 @@ describe('the join table', () => {
     world.settle();
   });
 
-  it('C3: two joiners, the nearer one first: it takes the other one in itself', () => {
+  it('C3: the joiner nearer to r comes first, and admits the other joiner itself', () => {
     const world = nearerFirst();
     world.hold('q2', 'q1');
     world.deliver('r', 'q2', 'ring.joinOk');
@@ -287,7 +287,7 @@ describe('the join table', () => {
     expectBothPlaced(world);
   });
 
-  it('C4: two joiners, the farther one first: what the other tells it waits until it has a place', () => {
+  it('C4: the joiner farther from r comes first, and holds the newSucc of the other until it has joined', () => {
     const world = perfectRing();
     granted(world, 'q1', Q1);
     world.join('q2', Q2, ['r']);
@@ -304,7 +304,7 @@ describe('the join table', () => {
     expectBothPlaced(world);
   });
 
-  it('C5: p hears of the farther joiner first, and says no to the nearer one', () => {
+  it('C5: p hears from the joiner farther from r first, and refuses the other as its successor', () => {
     const world = bothTellP();
     world.hold('p', 'q2');
     world.deliver('q1', 'p', 'ring.newSucc');
@@ -320,7 +320,7 @@ describe('the join table', () => {
     expectBothPlaced(world);
   });
 
-  it('C6: p hears of the nearer joiner first, then of the farther one: it ends the same', () => {
+  it('C6: p hears from the joiner nearer to r first, and still ends with the right successor', () => {
     const world = bothTellP();
     world.deliver('q2', 'p', 'ring.newSucc');
     expectPlace(world, 'p', { succ: 'q2' });
@@ -334,7 +334,7 @@ describe('the join table', () => {
     expectBothPlaced(world);
   });
 
-  it('C7: a joiner that cannot reach p leaves it as a branch, and owns its range all the same', () => {
+  it('C7: a joiner that cannot reach p forms a branch, and lookups find both', () => {
     const world = branch();
     const lookups = (['o', 'p', 'q', 'r', 's'] as const).flatMap(name => [
       { call: world.lookup(name, IN_Q), owner: 'q' },
@@ -344,14 +344,14 @@ describe('the join table', () => {
     for (const { call, owner } of lookups) expectFound(call, owner);
   });
 
-  it('C8: a branch closes when the link comes about', () => {
+  it('C8: a branch closes when the missing link opens', () => {
     const world = branch();
     world.allowLink('p', 'q');
     world.settle();
     expectPlace(world, 'r', { followers: ['q'] });
   });
 
-  it('C8: a branch closes when the peer in it goes, or leaves', () => {
+  it('C8: a branch closes when p closes its tab or leaves', () => {
     for (const go of ['close', 'leave'] as const) {
       const world = branch();
       world[go]('p');
@@ -361,7 +361,7 @@ describe('the join table', () => {
     }
   });
 
-  it('C9: p is gone before the joiner reaches it: the gap goes to the joiner, not to r', () => {
+  it('C9: if p crashes before the joiner reaches it, its range goes to the joiner and not to r', () => {
     const world = perfectRing();
     granted(world);
     world.crash('p');
@@ -376,12 +376,12 @@ describe('the join table', () => {
     expect(world.claimants(IN_P)).to.deep.equal(['q']);
   });
 
-  it('C10: r is gone right after its answer: s ends with the nearer of those that turn to it', () => {
+  it('C10: if r crashes right after joinOk, s takes q as its predecessor, whether q or p asks first', () => {
     acceptorDies('q', 'p');
     acceptorDies('p', 'q');
   });
 
-  it('C11: the joiner is gone before it has spoken: its range goes back when p says so', () => {
+  it('C11: if the joiner crashes before joinOk arrives, r takes its range back after hearing from p', () => {
     const world = perfectRing();
     granted(world);
     world.crash('q');
@@ -400,7 +400,7 @@ describe('the join table', () => {
     expect(world.claimants(IN_Q)).to.deep.equal(['r']);
   });
 
-  it('C12: the joiner is gone after p has turned to it: r waits for the word of p', () => {
+  it('C12: if the joiner crashes after p has linked to it, r takes its range only after hearing from p', () => {
     const world = telling();
     world.deliver('q', 'p', 'ring.newSucc');
     world.deliver('p', 'r', 'ring.predNoMore');
@@ -416,7 +416,7 @@ describe('the join table', () => {
     expectPlace(world, 'p', { succ: 'r' });
   });
 
-  it('C13: somebody joins between p and q while the word of p is under way: the way to p stays', () => {
+  it('C13: p stays reachable when another peer joins between p and q before the newSuccAck of p arrives', () => {
     const world = telling();
     world.hold('p', 'q');
     world.deliver('q', 'p', 'ring.newSucc');
@@ -440,7 +440,7 @@ describe('the join table', () => {
     expectFound(lookup, 'p');
   });
 
-  it('C14: the same request again gets the same answer, and changes nothing', () => {
+  it('C14: a duplicate request gets the same answer, and changes nothing', () => {
     const { world, request } = grantedElsewhere();
     const { pred } = world.state('r');
     const answer = world.peek('r', 'q', 'ring.joinOk');
@@ -459,7 +459,7 @@ describe('the join table', () => {
     world.settle();
   });
 
-  it('C14: a new attempt of a peer that has been given its place gets that one again', () => {
+  it('C14: a new attempt of a joiner gets the position that was already granted', () => {
     const { world, request } = grantedElsewhere();
     const { payload } = request;
     if (payload.type !== 'ring.join') throw new Error(payload.type);
@@ -475,7 +475,7 @@ describe('the join table', () => {
     expectPlace(world, 'q', { pred: 'p', succ: 'r' });
   });
 
-  it('C14: a new attempt for the very place that was given finds the joiner itself there', () => {
+  it('C14: a new attempt for the granted position is routed to the joiner itself', () => {
     const world = perfectRing();
     granted(world);
     world.fire('q', 'ring.join');
@@ -492,7 +492,7 @@ describe('the join table', () => {
     expectPlace(world, 'q', { pred: 'p', succ: 'r' });
   });
 
-  it('C14: a place that comes too late for its joiner goes back to who gave it', () => {
+  it('C14: a position that the joiner refuses returns to the owner', () => {
     const world = perfectRing();
     granted(world);
     const { nonce } = world.peek('r', 'q', 'ring.joinOk');
@@ -504,7 +504,7 @@ describe('the join table', () => {
     expect(world.count('r', 'ring.placeReturned')).to.equal(1);
   });
 
-  it('C14: a place that was refused once and given again since stays with its joiner', () => {
+  it('C14: the refusal of an earlier grant does not revoke the current one', () => {
     const world = perfectRing();
     granted(world);
     const { nonce } = world.peek('r', 'q', 'ring.joinOk');
@@ -518,7 +518,7 @@ describe('the join table', () => {
     expectPlace(world, 'q', { pred: 'p', succ: 'r' });
   });
 
-  it('C15: a founder takes its first joiner in, and each follows the other', () => {
+  it('C15: a founder and its first joiner become predecessor and successor of each other', () => {
     const world = new HandmadeWorld();
     world.found('r', PLACES.r);
     expect(world.claimants(IN_Q)).to.deep.equal(['r']);
@@ -540,7 +540,7 @@ describe('the join table', () => {
     world.settle();
   });
 
-  it('C16: a contact of another ring of the same name: the joiner is refused, and goes to its own', () => {
+  it('C16: a contact of another lineage refuses the joiner, which can then join its own', () => {
     const world = new HandmadeWorld();
     world.found('a', 0.5);
     world.found('b', 0.7);
@@ -566,7 +566,7 @@ describe('the join table', () => {
     expect(world.state('q').terms).to.deep.equal(terms);
   });
 
-  it('C16: one contact refuses the joiner and the other is silent: the next search asks the first again', () => {
+  it('C16: a joiner that one contact refuses and the other ignores becomes a member in its next search', () => {
     const world = new HandmadeWorld();
     world.found('q', Q);
     world.close('q');
@@ -582,7 +582,7 @@ describe('the join table', () => {
     expect(world.state('q').standing).to.equal('member');
   });
 
-  it('C16: contacts on two rings: the joiner is of the ring that took it in, with its terms', () => {
+  it('C16: a joiner with contacts on two rings joins only one, and adopts its terms', () => {
     // Rings of another name are refused before any of this, by the greeting of the link
     // (`src/runtime/greeting.ts`). Of two rings of one name and two founders a new peer joins one;
     // a peer whose store is of one of them is refused by the other (`ring.otherLineage`).
@@ -601,7 +601,7 @@ describe('the join table', () => {
     expectPlace(world, theirs, { pred: theirs, succ: theirs, followers: [] });
   });
 
-  it('C17: a request on the same link comes behind the answer that makes it answerable', () => {
+  it('C17: a request that is forwarded to a joiner arrives after its joinOk on the same link', () => {
     const world = nearerFirst();
     const types = world.underWay('r', 'q2');
     expect(types.indexOf('ring.joinOk')).to.be.below(types.indexOf('route.forward'));
@@ -609,7 +609,7 @@ describe('the join table', () => {
     expectBothPlaced(world);
   });
 
-  it('C17: a request that overtakes the answer by another way waits for it', () => {
+  it('C17: a request that overtakes the joinOk on another link waits for it', () => {
     const world = perfectRing();
     granted(world, 'q2', Q2);
     world.openLink('s', 'q2');

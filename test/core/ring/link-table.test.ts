@@ -63,7 +63,7 @@ function dialed(out: Recorder<LinkMessage, LinkEvent>): SessionId {
 }
 
 describe('LinkTable', () => {
-  it('lets the offer of the smaller peer stand when both dial at once', () => {
+  it('keeps the offer of the smaller peer when both dial at once', () => {
     const smaller = tableOf(a);
     makeOffer(smaller, b);
     smaller.table.onMessage(c, offer(b, a), smaller.out);
@@ -78,14 +78,14 @@ describe('LinkTable', () => {
     ]);
   });
 
-  it('takes the greater peer’s offer when its own is so old that it must be lost', () => {
+  it('accepts the offer of the greater peer when its own is older than glareMs', () => {
     const { table, out, session: own } = offering(a, b);
     out.now += LINK_CONFIG.glareMs;
     table.onMessage(c, offer(b, a), out);
     expect(out.take().links).to.deep.equal([`cancel b ${own}`, 'signal b theirs offer']);
   });
 
-  it('offers anew when each has dropped its own offer for the other’s', () => {
+  it('dials again at the smaller peer when both have dropped their own offers', () => {
     const peer = tableOf(a);
     const { table, out } = peer;
     const own = makeOffer(peer, b);
@@ -111,7 +111,7 @@ describe('LinkTable', () => {
     expect(greater.out.take().links, 'and only one of them').to.deep.equal([]);
   });
 
-  it('takes the greater peer’s offer when its own has not left yet', () => {
+  it('accepts the offer of the greater peer when its own has not been sent yet', () => {
     const { table, out } = tableOf(a);
     table.connect(b, NO_WAY, out);
     const own = dialed(out);
@@ -119,7 +119,7 @@ describe('LinkTable', () => {
     expect(out.take().links).to.deep.equal([`cancel b ${own}`, 'signal b theirs offer']);
   });
 
-  it('lets its own offer stand as long as answers have taken of late', () => {
+  it('keeps its own offer for as long as recent answers have taken', () => {
     const peer = tableOf(a);
     const { table, out } = peer;
     const slowMs = 3 * LINK_CONFIG.glareMs;
@@ -135,7 +135,7 @@ describe('LinkTable', () => {
     expect(out.take().links).to.include('signal b theirs offer');
   });
 
-  it('says the same again when a link that took too long is wanted once more', () => {
+  it('resends the same signals when a link that timed out is requested again', () => {
     const { table, out } = tableOf(a);
     table.onUp(c, null, LINK, out);
     const way = { path: [c], position: null, incarnation: 1 };
@@ -156,7 +156,7 @@ describe('LinkTable', () => {
     expect(out.take().events.map(({ type }) => type)).to.deep.equal(['link.up']);
   });
 
-  it('answers again when the same offer comes again', () => {
+  it('repeats its answer to a repeated offer', () => {
     const { table, out } = offered();
     table.onSignal(a, 'theirs' as SessionId, 'answer', out);
     const [answer] = out.take().sent;
@@ -166,7 +166,7 @@ describe('LinkTable', () => {
     expect(links).to.deep.equal([]);
   });
 
-  it('answers again when it wants the link itself, and nothing has come of the answer', () => {
+  it('repeats an overdue answer when it requests the link itself', () => {
     const { table, out } = offered();
     table.onSignal(a, 'theirs' as SessionId, 'answer', out);
     out.take();
@@ -183,7 +183,7 @@ describe('LinkTable', () => {
     expect({ links, events }, 'nor has it failed').to.deep.equal({ links: [], events: [] });
   });
 
-  it('says its offer again when it is wanted again, unless it has only just left', () => {
+  it('resends its offer when the link is requested again, but not within againMs', () => {
     const { table, out } = offering(a, b);
     out.now += LINK_CONFIG.againMs - 1;
     table.connect(b, VIA_D, out);
@@ -197,7 +197,7 @@ describe('LinkTable', () => {
     expect(links, 'no other connection').to.deep.equal([]);
   });
 
-  it('makes its offer to the next run of a peer as well, as long as nobody has answered', () => {
+  it('resends an unanswered offer to the next run of a peer, and ignores the answer of the earlier run', () => {
     const { table, out, session } = offering(a, b);
     table.onNewRun(b, 1, [d], out);
     expect(out.take().sent, 'that is the run it dials').to.deep.equal([]);
@@ -212,7 +212,7 @@ describe('LinkTable', () => {
     expect(out.take().links).to.deep.equal([`signal b ${session} answer`]);
   });
 
-  it('begins anew with the next run of a peer that had answered', () => {
+  it('dials again when a peer restarts after it has answered', () => {
     const { table, out, session: former } = offering(a, b);
     table.onMessage(d, offer(b, a, { session: former, isOffer: false, data: 'answer' }), out);
     out.take();
@@ -223,7 +223,7 @@ describe('LinkTable', () => {
     expect(events).to.deep.equal([]);
   });
 
-  it('drops its answer to a former run, and dials the next one only if it wants the link itself', () => {
+  it('cancels its answer to an earlier run, and dials the new run only if it needs the link', () => {
     for (const isWanted of [false, true]) {
       const { table, out } = offered();
       if (isWanted) table.connect(a, { path: [c], position: null, incarnation: 1 }, out);
@@ -235,7 +235,7 @@ describe('LinkTable', () => {
     }
   });
 
-  it('says an offer that a former run may have had again to the next one that dials at once', () => {
+  it('resends its offer to a new run of the peer that dials at the same time', () => {
     const { table, out, session } = offering(a, b);
     table.onMessage(c, offer(b, a, { from: ref(b, 0, 2), trail: [d] }), out);
     const { sent, links } = out.take();
@@ -243,7 +243,7 @@ describe('LinkTable', () => {
     expect(sent.map(({ message }) => (message as LinkSignal).session)).to.deep.equal([session]);
   });
 
-  it('takes a late copy of the offer that made the link for no new one', () => {
+  it('ignores a late duplicate of the offer that opened the link', () => {
     const { table, out } = tableOf(b);
     table.onMessage(c, offer(a, b), out);
     table.onUp(a, 'theirs' as SessionId, LINK, out);
@@ -275,7 +275,7 @@ describe('LinkTable', () => {
     expect(table.incarnation(b)).to.equal(3);
   });
 
-  it('says at once that nobody knew a way, back along the trail', () => {
+  it('returns link.unreachable along the trail when it has no route, and the dial fails at once', () => {
     const relay = tableOf(c);
     relay.table.onUp(a, null, LINK, relay.out);
     relay.out.take();
@@ -293,7 +293,7 @@ describe('LinkTable', () => {
     expect(dialer.table.isDialing(b)).to.equal(false);
   });
 
-  it('goes on with who has answered one copy of its offer, though nobody knew a way for another', () => {
+  it('ignores link.unreachable for an offer that was already answered', () => {
     const it = tableOf(a);
     const session = makeOffer(it, b);
     const answer = { ...offer(b, a), session, isOffer: false, data: 'answer' };
@@ -305,7 +305,7 @@ describe('LinkTable', () => {
     expect(it.table.isDialing(b)).to.equal(true);
   });
 
-  it('gives up what only the other side wants for a link that it wants itself', () => {
+  it('cancels an incoming negotiation for an own dial at the limit, but not the reverse', () => {
     const { table, out } = tableOf(a, { ...LINK_CONFIG, dialCountMax: 1 });
     table.onMessage(b, offer(b, a), out);
     expect(out.take().links).to.deep.equal(['signal b theirs offer']);
@@ -320,7 +320,7 @@ describe('LinkTable', () => {
     expect(out.take().links, 'not the other way round').to.deep.equal([]);
   });
 
-  it('loses an offer that walks in circles instead of sending it on', () => {
+  it('drops an offer that has looped, and answers link.unreachable', () => {
     const { table, out } = tableOf(c);
     for (const peer of [a, b]) table.onUp(peer, null, LINK, out);
     out.take();
@@ -329,7 +329,7 @@ describe('LinkTable', () => {
     expect(out.counts.get('link.signalLost')).to.equal(1);
   });
 
-  it('refuses to dial more peers than the limit, and answers that at once', () => {
+  it('refuses dials and offers above the limit, and fails a dial at once', () => {
     const { table, out } = tableOf(a, { ...LINK_CONFIG, dialCountMax: 1 });
     table.connect(b, NO_WAY, out);
     out.take();
@@ -344,7 +344,7 @@ describe('LinkTable', () => {
     expect(out.counts.get('link.refused')).to.equal(2);
   });
 
-  it('waits longer once the other side has answered, but not for ever', () => {
+  it('fails an unanswered dial after answerMs, and an answered one after openMs', () => {
     const peer = tableOf(a);
     const { table, out } = peer;
     const { answerMs, openMs } = LINK_CONFIG;
@@ -366,7 +366,7 @@ describe('LinkTable', () => {
     expect(out.take().events, 'silence').to.deep.equal([{ type: 'link.failed', peer: c }]);
   });
 
-  it('drops its own negotiation when another one has made the link', () => {
+  it('cancels its own negotiation when another one has opened the link', () => {
     const { table, out } = tableOf(a);
     table.connect(b, NO_WAY, out);
     const own = dialed(out);
@@ -380,7 +380,7 @@ describe('LinkTable', () => {
     expect(out.take().links, 'it is open').to.deep.equal([]);
   });
 
-  it('tells a goodbye from a lost link', () => {
+  it('reports the end of a link as certain after a goodbye, and as uncertain after a loss', () => {
     const { table, out } = tableOf(a);
     for (const peer of [b, c]) table.onUp(peer, null, LINK, out);
     out.take();

@@ -3,7 +3,7 @@ import { ringFaults, Simulation } from '../../../src/simulation/index.ts';
 import type { Id } from '../../../src/core/kernel/identifier.ts';
 
 describe('a peer that is alone (simulated)', () => {
-  it('takes joiners again when two have gone before either became its successor', () => {
+  it('admits joiners again after two have closed before either became its successor', () => {
     let isLossy = true;
     const sim = new Simulation({
       seed: 1,

@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { overlayFaults } from '../../../src/simulation/index.ts';
 import { grow } from '../scenario/helpers.ts';
 
-describe('a place that was given over a link that was dying', () => {
-  it('is given again over the next link, though the founder is alone and looks at nothing for a minute', () => {
+describe('a position whose joinOk was lost with its link', () => {
+  it('is granted again over the next link, although the timers of the lone founder are throttled', () => {
     for (let seed = 1; seed <= 3; seed++) {
       const sim = grow(2, { seed, config: { hasReplicas: false } });
       const [founder, other] = sim.members;

@@ -19,7 +19,7 @@ function unlink(world: HandmadeWorld, a: Name, b: Name): void {
 }
 
 describe('a ring in which some pairs can never have a link', () => {
-  it('gives another place to a returning peer that cannot reach the owner of its former one', () => {
+  it('gives a new position to a returning peer that cannot reach the owner of its former position', () => {
     const world = perfectRing();
     world.close('p');
     world.run(500);
@@ -32,7 +32,7 @@ describe('a ring in which some pairs can never have a link', () => {
     expect(refOf(world, 'p').position).to.not.equal(at(PLACES.p));
   });
 
-  it('leaves its range to a peer that its successor cannot reach, if its predecessor reports it lost', () => {
+  it('keeps the range of a live peer that its successor cannot reach and its predecessor reports as dead', () => {
     const world = perfectRing();
     unlink(world, 'p', 'r');
     world.run(3_000);
@@ -44,7 +44,7 @@ describe('a ring in which some pairs can never have a link', () => {
     }
   });
 
-  it('gives the range of a crashed peer to its successor, although the peer before reaches neither that one nor the next', () => {
+  it('gives the range of a crashed peer to its successor, although its predecessor cannot reach the next two peers', () => {
     const world = perfectRing({ n: 0.05, ...PLACES, t: 0.9 });
     for (const name of ['r', 's']) unlink(world, 'o', name);
     world.run(3_000);

@@ -45,7 +45,7 @@ describe('positions (simulated)', function () {
 
   for (const [how, intervalMs] of GROWTHS) {
     for (const degree of [3, 4, 5, 7]) {
-      it(`gives each of ${degree} peers one cell of every slot: ${how}`, () => {
+      it(`give each of ${degree} peers one cell of every slot: ${how}`, () => {
         for (const seed of [1, 2, 3]) {
           const even = { most: 1, fewest: 1, doubled: 0, owners: degree };
           const exact = balance(grow(degree, { seed, degree, intervalMs }), degree);
@@ -57,7 +57,7 @@ describe('positions (simulated)', function () {
     }
 
     for (const degree of [3, 4, 5]) {
-      it(`gives nobody twice the mean among 2 to 16, degree ${degree}: ${how}`, () => {
+      it(`give each of 2 to 16 peers less than twice the mean share, degree ${degree}: ${how}`, () => {
         for (let count = 2; count <= 16; count++) {
           const sim = grow(count, { seed: count, degree, intervalMs });
           const { most, fewest, owners } = balance(sim, degree);
@@ -69,7 +69,7 @@ describe('positions (simulated)', function () {
     }
 
     for (const count of [24, 33, 64]) {
-      it(`gives nobody much more than twice the mean among ${count}: ${how}`, () => {
+      it(`give each of ${count} peers at most 2.5 times the mean share: ${how}`, () => {
         const sim = grow(count, { seed: count, degree: 4, intervalMs });
         const { most, owners } = balance(sim, 4);
         expect(most).to.be.at.most(2.5);
@@ -78,7 +78,7 @@ describe('positions (simulated)', function () {
     }
   }
 
-  it('lets newcomers fill what leavers left', () => {
+  it('of new peers fill the gaps of peers that have left', () => {
     const sim = grow(32, { seed: 1, degree: 4, intervalMs: 100 });
     for (let i = 0; i < 16; i++) {
       const host = sim.anyMember();
@@ -96,7 +96,7 @@ describe('positions (simulated)', function () {
     expect(balance(sim, 4).most).to.be.at.most(2.5);
   });
 
-  it('stands where its caller says, even in a narrow range', () => {
+  it('can be chosen by the caller, even in a narrow range', () => {
     const sim = grow(4, { seed: 1, degree: 4, intervalMs: 300 });
     const [first] = sim.members;
     const position = ((first ? refOf(first).position : 0) + 1) as ReturnType<
@@ -107,7 +107,7 @@ describe('positions (simulated)', function () {
     expect(refOf(host).position).to.equal(position);
   });
 
-  it('comes back to its position', () => {
+  it('are kept over a restart', () => {
     const sim = grow(8, { seed: 2, degree: 4, intervalMs: 300 });
     const host = sim.random.pick(sim.members);
     const before = refOf(host);
@@ -122,7 +122,7 @@ describe('positions (simulated)', function () {
     expect(refOf(host)).to.deep.equal({ ...before, incarnation: before.incarnation + 1 });
   });
 
-  it('takes another position, and stays who it is, when its own is taken', () => {
+  it('change, while the peer keeps its id, if another peer has taken the old one', () => {
     for (const seed of [1, 2, 3]) {
       const sim = grow(8, { seed, degree: 4, intervalMs: 300 });
       const host = sim.random.pick(sim.members);

@@ -19,7 +19,7 @@ const isAnybody = () => true;
 
 /** Goal: a joiner finds the widest range from few answers, and does not ask for it twice. */
 describe('range sample', () => {
-  it('sees the ranges of those after whoever answers', () => {
+  it('includes the ranges of the successors in an answer', () => {
     const sample = new RangeSample();
     sample.add(answer(0, 0.1, 0.2, 0.6, 0.7), isAnybody);
     const widest = sample.takeWidest(() => 0);
@@ -32,7 +32,7 @@ describe('range sample', () => {
     ).to.equal(null);
   });
 
-  it('believes what a peer says of its own range, whatever others say of it', () => {
+  it('prefers the report of a peer about its own range to a successor list', () => {
     const own = answer(0.5, 0.6);
     const hearsay = answer(0, 0.1, 0.2, 0.6);
     for (const answers of [
@@ -45,7 +45,7 @@ describe('range sample', () => {
     }
   });
 
-  it('takes nobody who is no candidate, but counts everybody', () => {
+  it('picks only candidates, but estimates the size of the ring from all peers', () => {
     const sample = new RangeSample();
     expect(sample.peerCountEstimate).to.equal(1);
     sample.add(answer(0, 0.25, 0.5, 0.75, 1 - 1 / SPACE), peer => peer !== peerAt(0.5).peer);

@@ -9,7 +9,7 @@ import { ref } from './recorder.ts';
 const self = ref('self', 1_000);
 
 describe('RingState', () => {
-  it('forgives a sleep only what was silent then, and nothing since', () => {
+  it('discounts a sleep from the silence of the predecessor, but not beyond the present', () => {
     const state = new RingState(ref('x', 100));
     state.predConfirmedMs = 5_000;
     state.forgive(60_000, 65_500);
@@ -18,7 +18,7 @@ describe('RingState', () => {
     expect(state.predConfirmedMs).to.equal(65_500);
   });
 
-  it('keeps successors in clockwise order, each once in its newest run, none of them gone', () => {
+  it('keeps successors in clockwise order, each once in its newest run, without departed peers', () => {
     const anyRef = fc
       .tuple(fc.nat(19), fc.integer({ min: 0, max: SPACE - 1 }), fc.integer({ min: 1, max: 3 }))
       .map(([name, position, incarnation]) => ref(`p${name}`, position, incarnation));
@@ -42,7 +42,7 @@ describe('RingState', () => {
     );
   });
 
-  it('names the nearest peer after another as a better successor than itself', () => {
+  it('suggests the nearest peer after a given one as a closer successor than itself', () => {
     const state = new RingState(self);
     for (const one of [ref('x', 300), ref('y', 600), ref('z', 900)]) {
       state.follow(one, 0);
@@ -53,7 +53,7 @@ describe('RingState', () => {
     expect(state.closerThanSelf(ref('q', 950))).to.equal(null);
   });
 
-  it('names nobody who is gone, and no predecessor that is suspected', () => {
+  it('suggests neither a departed peer nor a suspected predecessor', () => {
     const state = new RingState(self);
     state.pred = ref('z', 900);
     expect(state.closerThanSelf(ref('q', 100))?.peer).to.equal('z');
@@ -64,7 +64,7 @@ describe('RingState', () => {
     expect(state.closerThanSelf(ref('q', 100))).to.equal(null);
   });
 
-  it('forgets what was concluded when its time is up, but no peer’s own word', () => {
+  it('lets an inferred departure expire, but not an announced one', () => {
     const state = new RingState(self);
     state.markGone('x' as PeerId, 1, 5_000);
     state.markGone('y' as PeerId, 1, Infinity);
@@ -78,7 +78,7 @@ describe('RingState', () => {
     expect(state.isGone(ref('y', 1, 2)), 'its next run').to.equal(false);
   });
 
-  it('answers for (pred, self] as a member, and for nothing while it leaves', () => {
+  it('is responsible for (pred, self] as a member, and for nothing while idle or leaving', () => {
     const state = new RingState(self);
     state.pred = ref('z', 900);
     expect(state.isResponsible(1_000 as Id), 'idle').to.equal(false);
@@ -93,7 +93,7 @@ describe('RingState', () => {
     expect(state.isResponsible(1_000 as Id)).to.equal(false);
   });
 
-  it('is at the end of a branch when nobody follows for two rounds, and not before', () => {
+  it('has branch height 1 after two rounds in which no peer uses it as successor', () => {
     const state = new RingState(self);
     state.noteRound();
     expect(state.branchHeight, 'perhaps somebody is about to').to.equal(0);
@@ -105,7 +105,7 @@ describe('RingState', () => {
     expect(state.branchHeight, 'counted anew').to.equal(0);
   });
 
-  it('is in a branch when all that follow are, and one higher than they', () => {
+  it('has a branch height one above its followers if all of them are in a branch', () => {
     const state = new RingState(self);
     state.follow(ref('x', 500), 0, 1);
     state.follow(ref('y', 600), 0, 3);

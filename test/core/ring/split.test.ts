@@ -11,7 +11,7 @@ const terms = fc.record({
 });
 const chance = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
 
-describe('the place of a joiner', () => {
+describe('the position of a joiner', () => {
   it('lies inside the range, and halves its cells', () => {
     fc.assert(
       fc.property(id, id, terms, chance, (from, to, network, random) => {
@@ -40,7 +40,7 @@ describe('the place of a joiner', () => {
     );
   });
 
-  it('is not the same twice', () => {
+  it('varies with the random number', () => {
     const network = { degree: 4, slotCount: 1_024 };
     for (const width of [SPACE / 2, SPACE / 4_096, SPACE / 100_000]) {
       const to = Math.floor(width) as Id;
@@ -49,7 +49,7 @@ describe('the place of a joiner', () => {
     }
   });
 
-  it('is nowhere in a range without room', () => {
+  it('is null in a range without a free identifier', () => {
     const network = { degree: 4, slotCount: 1_024 };
     const place = (from: number, to: number) =>
       splitPoint(from as Id, to as Id, network, () => 0.5);

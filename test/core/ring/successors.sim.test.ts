@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { grow } from '../scenario/helpers.ts';
 
-describe('a peer that some others cannot reach', () => {
-  it('stays on the successor lists of those that have a successor before it', () => {
+describe('a distant successor that a peer cannot reach', () => {
+  it('stays in the successor list of that peer although dials to it fail', () => {
     const sim = grow(16, { seed: 1, config: { hasReplicas: false, hasRelays: false } });
     const host = sim.members[0]!;
     const { ring } = host.peer!;

@@ -91,8 +91,8 @@ function allLeaving(): { world: HandmadeWorld; standings: () => string[] } {
  * Goal: what peers say too late, too early or by hearsay changes nothing that is theirs alone to
  * say. Method: whole peers, with every message that matters delivered by hand.
  */
-describe('the upkeep of the ring', () => {
-  it('a predecessor out of reach is vouched for by the one before it', () => {
+describe('ring maintenance:', () => {
+  it('an unreachable predecessor keeps its range if the peer before it vouches for it', () => {
     const world = perfectRing();
     part(world, 'p', 'r');
     world.flow();
@@ -104,7 +104,7 @@ describe('the upkeep of the ring', () => {
     expectPred(world, 'r', 'p');
   });
 
-  it('behind a lost predecessor the nearest is waited for, though another speaks first', () => {
+  it('after a predecessor crashes, the nearest live peer replaces it, although a farther one asks first', () => {
     const world = perfectRing({ o: 0.1, c: 0.15, p: 0.2, r: 0.6, s: 0.8 });
     world.hold('c', 'r');
     part(world, 'o', 'c'); // o thinks that c is gone, and turns to the next.
@@ -122,7 +122,7 @@ describe('the upkeep of the ring', () => {
     expect(world.claimants(0.13)).to.deep.equal(['c']);
   });
 
-  it('behind a lost predecessor somebody is taken at once of whom that one could not tell any more', () => {
+  it('after a predecessor crashes, a peer that had just joined before it replaces it at once', () => {
     const world = perfectRing();
     world.hold('p', 'r');
     world.join('c', 0.15, ['o']);
@@ -141,7 +141,7 @@ describe('the upkeep of the ring', () => {
     world.settle();
   });
 
-  it('behind a predecessor that was lost before it told who comes before it, the next one is asked', () => {
+  it('a joiner whose predecessor closed before sending its chain still finds the next predecessor', () => {
     const world = perfectRing();
     world.hold('p', 'q');
     world.join('q', 0.4, ['s']);
@@ -161,7 +161,7 @@ describe('the upkeep of the ring', () => {
     world.settle();
   });
 
-  it('who cannot reach its predecessor takes nobody for the next that cannot either', () => {
+  it('a range gets no second owner when several peers cannot reach their predecessors', () => {
     const world = new HandmadeWorld();
     world.forbidLink('o', 'p');
     world.forbidLink('p', 't');
@@ -177,7 +177,7 @@ describe('the upkeep of the ring', () => {
     }
   });
 
-  it('a peer that comes back asks for its place again soon when its question was lost', () => {
+  it('a returning peer soon repeats a join request that was lost', () => {
     const world = perfectRing();
     world.close('p');
     world.run(500);
@@ -192,7 +192,7 @@ describe('the upkeep of the ring', () => {
     world.settle();
   });
 
-  it('a suspicion that was wrong leaves the range as it was, and is taken back', () => {
+  it('a false suspicion leaves the range unchanged, and ends when messages arrive', () => {
     const world = perfectRing();
     world.hold('p', 'r');
     world.run(700); // Or it would suspect all of them at the same moment, and be isolated.
@@ -208,7 +208,7 @@ describe('the upkeep of the ring', () => {
     world.settle();
   });
 
-  it('a peer that lost all others waits for them, until all of them are back and want a place', () => {
+  it('a peer that has lost all others stays isolated until all of them ask to rejoin', () => {
     const world = perfectRing();
     for (const name of ['o', 'r', 's'] as const) world.crash(name);
     world.run(10_000);
@@ -223,7 +223,7 @@ describe('the upkeep of the ring', () => {
     world.settle();
   });
 
-  it('a peer whose others have all come back as newcomers is not cut off from anybody', () => {
+  it('a peer is not isolated if all others restart and rejoin through it at once', () => {
     const world = perfectRing();
     for (const name of ['o', 'r', 's'] as const) world.crash(name);
     for (const name of ['o', 'r', 's'] as const) world.rejoin(name, PLACES[name], ['p']);
@@ -232,7 +232,7 @@ describe('the upkeep of the ring', () => {
     world.settle(1_500);
   });
 
-  it('what a peer said before it came back does not count when a joiner gets its place', () => {
+  it('a joiner ignores a held succLeaving from an earlier run of its successor', () => {
     const world = perfectRing();
     world.hold('q', 's');
     world.join('q', 0.4, ['s']);
@@ -250,7 +250,7 @@ describe('the upkeep of the ring', () => {
     world.settle();
   });
 
-  it('a suspected peer is no way to anywhere', () => {
+  it('a lookup avoids a suspected peer', () => {
     const world = perfectRing();
     world.hold('r', 'p');
     while (!world.peer('p').detector.isSuspected(idOf('r'))) world.run(50);
@@ -262,7 +262,7 @@ describe('the upkeep of the ring', () => {
     world.settle();
   });
 
-  it('a question that leads nowhere is asked again by another way', () => {
+  it('an unanswered lookup is retried over another route', () => {
     const world = perfectRing();
     world.hold('o', 'r');
     const lookup = world.lookup('o', 0.7); // By r at first; p would do as well.
@@ -275,7 +275,7 @@ describe('the upkeep of the ring', () => {
     world.settle();
   });
 
-  it('a follower whose last word was lost is forgotten', () => {
+  it('a follower whose predNoMore was lost expires', () => {
     const world = perfectRing();
     world.hold('p', 'r');
     world.join('q', 0.4, ['r']);
@@ -291,7 +291,7 @@ describe('the upkeep of the ring', () => {
     expect(world.faults()).to.deep.equal([]);
   });
 
-  it('a place that is taken is not given twice', () => {
+  it('a joiner that asks for an occupied position gets another one', () => {
     const world = perfectRing();
     world.join('q', PLACES.r, ['s']);
     world.flow();
@@ -301,7 +301,7 @@ describe('the upkeep of the ring', () => {
     expect(new Set(places).size).to.equal(5);
   });
 
-  it('a joiner is followed by nobody before it has taken its place, though nobody else is left', () => {
+  it('an owner that is left alone does not use a joiner as successor before it has joined', () => {
     const world = perfectRing({ p: PLACES.p, r: PLACES.r });
     world.hold('r', 'q');
     world.join('q', 0.4, ['r']);
@@ -321,7 +321,7 @@ describe('the upkeep of the ring', () => {
     world.settle();
   });
 
-  it('somebody who is gone is not heard of for ever where all know all others', () => {
+  it('a departed peer disappears from successor lists that go around the whole ring', () => {
     const world = perfectRing();
     const gone = { peer: idOf('q'), incarnation: 1, position: at(0.7) }; // Between r and s.
     const of = (name: Name): PeerRef => refOf(world, name);
@@ -344,7 +344,7 @@ describe('the upkeep of the ring', () => {
     }
   });
 
-  it('a joiner that is gone by the time its request arrives gets no place', () => {
+  it('a joiner that is suspected when its request arrives gets no position', () => {
     const world = perfectRing();
     world.hold('o', 'p'); // The way of the request from s to r.
     for (const name of ['o', 'p'] as const) world.hold(name, 'r');
@@ -367,7 +367,7 @@ describe('the upkeep of the ring', () => {
     world.settle();
   });
 
-  it('an answer that was not asked for is no place', () => {
+  it('a joiner ignores a joinOk with another nonce', () => {
     const world = perfectRing();
     world.hold('r', 'q');
     world.hold('s', 'q');
@@ -387,7 +387,7 @@ describe('the upkeep of the ring', () => {
     expect(refOf(world, 'q').position).to.equal(at(0.4));
   });
 
-  it('a goodbye is believed at once: nobody waits to see whether it was meant', () => {
+  it('a goodbye closes the gap without a timeout', () => {
     const world = perfectRing();
     world.close('p');
     world.flow();
@@ -396,7 +396,7 @@ describe('the upkeep of the ring', () => {
     expect(world.claimants(0.15)).to.deep.equal(['r']);
   });
 
-  it('a leaver answers for nothing from the moment it asks', () => {
+  it('a leaving peer gives up its range as soon as it asks to leave', () => {
     const world = perfectRing();
     for (const name of ['o', 'p', 's'] as const) world.hold(name, 'r'); // No answer reaches it.
     expect(world.claimants(0.5)).to.deep.equal(['r']);
@@ -425,7 +425,7 @@ describe('the upkeep of the ring', () => {
     expect(successors).to.deep.equal(['x', 'a', 'n', 'b'].map(name => refOf(world, name)));
   });
 
-  it('a peer that comes back is not taken for its former run', () => {
+  it('messages in the name of an earlier run of a peer are ignored', () => {
     const world = perfectRing();
     const former = refOf(world, 'p');
     world.crash('p');
@@ -447,7 +447,7 @@ describe('the upkeep of the ring', () => {
     expect(world.state('r').pred.incarnation).to.equal(former.incarnation + 1);
   });
 
-  it('who follows somebody too far on is told at once who is nearer', () => {
+  it('a fix from a peer that skips the predecessor is answered with the closer successor', () => {
     const world = perfectRing();
     const src = refOf(world, 'o');
     world.hold('r', 'o');
@@ -458,7 +458,7 @@ describe('the upkeep of the ring', () => {
     world.settle();
   });
 
-  it('a peer that comes back before anybody has missed it is given a new place', () => {
+  it('a peer that restarts before it is suspected can join at a new position', () => {
     const world = perfectRing();
     world.crash('p');
     world.rejoin('p', 0.4, ['r']);
@@ -467,7 +467,7 @@ describe('the upkeep of the ring', () => {
     expect(world.claimants(0.15)).to.deep.equal(['p']);
   });
 
-  it('a link to a former run does not take the place of the one there is', () => {
+  it('a late link to an earlier run does not replace the link to the current run', () => {
     const world = perfectRing();
     world.crash('p');
     world.run(5_000);
@@ -480,7 +480,7 @@ describe('the upkeep of the ring', () => {
     expect(world.count('r', 'link.staleIncarnation')).to.equal(1);
   });
 
-  it('whom a merge names as next becomes no successor before it has said so itself', () => {
+  it('a peer that tryMerge names does not become successor before it has answered', () => {
     const world = perfectRing();
     const ghost = { peer: idOf('ghost'), incarnation: 1, position: at(0.3) };
     world.say('s', 'p', {
@@ -495,7 +495,7 @@ describe('the upkeep of the ring', () => {
     expect(world.faults()).to.deep.equal([]);
   });
 
-  it('two rings that meet become one, by the walks of those that met', () => {
+  it('two rings merge after one link opens between them', () => {
     const world = new HandmadeWorld({ config: NO_PATROL, allowsOverlap: true });
     const rings = [
       ['a', 'b', 'e', 'f'],
@@ -517,7 +517,7 @@ describe('the upkeep of the ring', () => {
     expect(circle(world, 'a')).to.have.length(8);
   });
 
-  it('who was lost and answers again is walked to, and the rings become one', () => {
+  it('the two sides of a network partition merge when lost peers answer again', () => {
     const { world, groups, heal } = split();
     world.run(8_000); // Links last longer than that.
     for (const group of groups) {
@@ -530,7 +530,7 @@ describe('the upkeep of the ring', () => {
     world.settle(8_000);
   });
 
-  it('who was lost is asked at once, when it answers again, on which ring it is', () => {
+  it('a lost peer that answers again gets a mergeLookup at once', () => {
     const world = new HandmadeWorld({ config: NO_PATROL });
     world.grow({ a: 0.1, b: 0.25, c: 0.4, d: 0.55, e: 0.7, f: 0.85 });
     world.run(3_000);
@@ -545,7 +545,7 @@ describe('the upkeep of the ring', () => {
     expect(world.underWay('a', 'd')).to.include('ring.mergeLookup');
   });
 
-  it('the walk of a merge goes to whoever is before its target, and not to the target', () => {
+  it('a mergeLookup is sent to the peer before its target, and not to the target', () => {
     const world = perfectRing({ a: 0.1, b: 0.25, c: 0.4, d: 0.55, e: 0.7, f: 0.85 });
     for (const name of ['b', 'c', 'd', 'e'] as const) world.hold('a', name);
     world.say('f', 'a', {
@@ -560,7 +560,7 @@ describe('the upkeep of the ring', () => {
     expect(['b', 'c', 'd', 'e'].filter(isTold)).to.deep.equal(['d']);
   });
 
-  it('a sleep that all tabs share is nobody’s silence', () => {
+  it('all peers stay members after the whole machine has slept', () => {
     for (const places of [
       { a: 0.1, b: 0.5 },
       { a: 0.1, b: 0.5, c: 0.8 },
@@ -577,7 +577,7 @@ describe('the upkeep of the ring', () => {
     }
   });
 
-  it('who leaves is done, though the only other one goes before it answers', () => {
+  it('a leave completes although the only other peer closes or crashes before it answers', () => {
     for (const go of ['close', 'crash'] as const) {
       const world = perfectRing({ a: 0.1, b: 0.5 });
       world.hold('a', 'b');
@@ -588,7 +588,7 @@ describe('the upkeep of the ring', () => {
     }
   });
 
-  it('a request to leave of a former run takes nothing from the next one', () => {
+  it('a late leave request of an earlier run does not take the range of the current run', () => {
     const world = new HandmadeWorld({ allowsOverlap: true });
     world.grow({ o: 0.1, l: 0.3, s: 0.5, t: 0.7, u: 0.9 });
     world.run(5_000);
@@ -613,7 +613,7 @@ describe('the upkeep of the ring', () => {
     expect(world.claimants(0.25)).to.deep.equal(['l']);
   });
 
-  it('the last two leave together, and one of them hands over to the other', () => {
+  it('the last two peers leave together, and one hands over to the other', () => {
     const world = perfectRing({ a: 0.1, b: 0.5 });
     world.leave('a');
     world.leave('b');
@@ -627,7 +627,7 @@ describe('the upkeep of the ring', () => {
     }
   });
 
-  it('all leave together: nobody waits for long, and no range has two claimants', () => {
+  it('five peers that leave together finish within three seconds, without overlapping ranges', () => {
     const places = { a: 0.1, b: 0.3, c: 0.5, d: 0.7, e: 0.9 };
     const world = perfectRing(places);
     for (const name of Object.keys(places)) world.leave(name);
@@ -637,7 +637,7 @@ describe('the upkeep of the ring', () => {
     }
   });
 
-  it('who may have been taken over takes nobody over, though all leave', () => {
+  it('a leaving peer with an unanswered leave request takes over no other range', () => {
     const { world, standings } = allLeaving();
     world.hold('b', 'c');
     world.fire('b', 'ring.leave');
@@ -649,7 +649,7 @@ describe('the upkeep of the ring', () => {
     expect(standings(), 'c stays, and has its range').to.deep.equal(['leaving', 'gone', 'member']);
   });
 
-  it('who has asked again is not free for the refusal of an earlier question', () => {
+  it('a late refusal of an earlier leave request does not let a peer take over another range', () => {
     const { world, standings } = allLeaving();
     // c asks, and so refuses b; that answer is slow.
     world.hold('a', 'b');
@@ -671,7 +671,7 @@ describe('the upkeep of the ring', () => {
     expect(standings()).to.deep.equal(['gone', 'gone', 'gone']);
   });
 
-  it('who asks in a new run gets no answer over a link to the former one', () => {
+  it('the answer to a new run follows the trail instead of a link to the earlier run', () => {
     const world = perfectRing({ a: 0.1, b: 0.3, c: 0.5, d: 0.7 });
     world.openLink('a', 'c');
     world.crash('a');
