@@ -64,11 +64,11 @@ function table(arity = 2) {
 }
 
 describe('FingerTable', () => {
-  it('refuses an arity that makes no table', () => {
+  it('rejects an invalid arity', () => {
     for (const arity of [1, 17, 2.5, NaN]) expect(() => table(arity)).to.throw(RangeError);
   });
 
-  it('looks up what it has no finger for, and takes the owner’s word over its own link', () => {
+  it('looks up missing fingers, and adopts one only when the owner confirms it over a direct link', () => {
     const { out, lookups, fingers, up, round, owns, held } = table();
     fingers.wake(out);
     round();
@@ -97,7 +97,7 @@ describe('FingerTable', () => {
     expect(out.take().links.some(line => line.startsWith('dial second'))).to.equal(true);
   });
 
-  it('goes by a hint to the peer that is named, and believes only that one', () => {
+  it('follows a hint, and replaces the finger only when the named peer confirms it', () => {
     const { out, fingers, up, owns, find, held } = table();
     const far = at('far', 6);
     find(far, 4, 3);
@@ -115,7 +115,7 @@ describe('FingerTable', () => {
     });
   });
 
-  it('looks an ideal up again that hints lead to from far off, rather than link to all on the way', () => {
+  it('looks an ideal up again instead of following a long chain of hints', () => {
     const { out, lookups, fingers, up, round } = table();
     fingers.wake(out);
     round();
@@ -136,7 +136,7 @@ describe('FingerTable', () => {
     expect(lookups.has(4)).to.equal(true);
   });
 
-  it('takes no hint from others, nor one that leads away from the ideal', () => {
+  it('ignores a hint that is not from the finger, or that leads away from the ideal', () => {
     const { out, hear, up, find } = table();
     const far = at('far', 6);
     find(far, 4, 3);
@@ -153,7 +153,7 @@ describe('FingerTable', () => {
     expect(out.counts.get('fingers.strangeCorrection')).to.equal(2);
   });
 
-  it('takes no word about a range but its owner’s, and none that holds this peer’s place', () => {
+  it('ignores a fingerOk that is unsolicited, names another peer or run, or covers its own position', () => {
     const { out, hear, up, owns, find, held } = table();
     find(at('far', 6), 4, 3);
     const from = at('', 1).position;
@@ -168,7 +168,7 @@ describe('FingerTable', () => {
     expect(out.counts.get('fingers.strangeRange')).to.equal(1);
   });
 
-  it('looks up what a finger goes on to say is not its own: its hints may lead nowhere', () => {
+  it('looks an ideal up again when its finger repeatedly reports a range without it', () => {
     const { lookups, round, owns, up, find, held } = table();
     const far = at('far', 6);
     find(far, 4, 3);
@@ -198,7 +198,7 @@ describe('FingerTable', () => {
     expect(lookups.has(4)).to.equal(true);
   });
 
-  it('leaves a peer alone for a while that it could not reach, and longer each time', () => {
+  it('backs off from dialing a finger that it could not reach', () => {
     const { out, links, lookups, fingers, round } = table();
     const far = at('far', 6);
     const attempts: number[] = [];
@@ -218,7 +218,7 @@ describe('FingerTable', () => {
     expect(pauses).to.deep.equal([...pauses].sort((a, b) => a - b));
   });
 
-  it('looks after half of its fingers at a time when nothing changes', () => {
+  it('refreshes half of its fingers in each round while nothing changes', () => {
     const { out, fingers, round, find } = table();
     find(at('far', 6), 4, 3);
     find(at('near', 2.5), 2, 1.5);
@@ -249,7 +249,7 @@ describe('FingerUsers', () => {
     return made;
   }
 
-  it('says what its range is to whoever uses it, and forgets who no longer does', () => {
+  it('reports its range to a peer that uses it as a finger, and forgets a peer that stops', () => {
     const { out, fingers } = usedBy('user');
     expect(out.take().sent.at(-1)).to.deep.equal({
       to: 'user',
@@ -262,7 +262,7 @@ describe('FingerUsers', () => {
     expect(out.take().sent).to.deep.equal([]);
   });
 
-  it('tells those whose ideals it lost, in one message for each better peer, and nobody else', () => {
+  it('sends one badFinger for each better peer, only to users whose ideals it has lost', () => {
     const { out, ring, fingers, up } = usedBy('user', 'other');
     const src = at('bystander', 2);
     up(src);
@@ -280,7 +280,7 @@ describe('FingerUsers', () => {
     ]);
   });
 
-  it('corrects on use, not every time, and never what is right', () => {
+  it('corrects a wrong finger on use at a limited rate, and never a right one', () => {
     const { out, ring, fingers } = usedBy('user');
     const user = 'user' as PeerId;
     out.take();
@@ -294,7 +294,7 @@ describe('FingerUsers', () => {
     expect(sent.map(({ message }) => message.type)).to.deep.equal(['route.badFinger']);
   });
 
-  it('names the nearest it knows of, not only its predecessor', () => {
+  it('names the nearest known peer for each lost ideal, not only its predecessor', () => {
     const { out, ring, fingers } = usedBy('user');
     out.take();
     ring.pred = at('third', 7.8);

@@ -18,7 +18,7 @@ const anyReach = fc
   .map(([power, factor]) => Math.min(SPACE - 1, Math.floor(2 ** power * factor)));
 
 describe('ideals', () => {
-  it('have widths that are exact, down to one point', () => {
+  it('have exact level widths, down to the last level', () => {
     fc.assert(
       fc.property(anyArity, arity => {
         const widths = levelWidths(arity);
@@ -30,7 +30,7 @@ describe('ideals', () => {
     );
   });
 
-  it('stand at j·⌊SPACE/k^i⌋ beyond the successor, around the end of the circle too', () => {
+  it('lie at j·⌊SPACE/k^i⌋ beyond the successor, also across zero', () => {
     fc.assert(
       fc.property(anyId, anyArity, anyReach, (self, arity, reach) => {
         const distances = idealsOf(self, reach, arity).map(ideal => distance(self, ideal));
@@ -43,7 +43,7 @@ describe('ideals', () => {
     );
   });
 
-  it('are few: (k − 1) on each level, and never more than a message may name', () => {
+  it('number at most k − 1 on each level, and fit into one message', () => {
     fc.assert(
       fc.property(anyId, anyArity, anyReach, (self, arity, reach) => {
         const ideals = idealsOf(self, reach, arity);
@@ -54,7 +54,7 @@ describe('ideals', () => {
     );
   });
 
-  it('begin the interval of every key: from there less than its width is left', () => {
+  it('start an interval for every key, and the key lies within its width', () => {
     fc.assert(
       fc.property(anyId, anyId, anyArity, (self, key, arity) => {
         fc.pre(distance(self, key) > 1);

@@ -57,7 +57,7 @@ function pair(): { a: End; b: End } {
 }
 
 describe('LinkKeeper', () => {
-  it('closes a link that neither end needs, and that is no loss to the other', () => {
+  it('closes a link that neither end needs, and the other end treats that as agreed', () => {
     const { a, b } = pair();
     a.keeper.onTimer(a.out);
     talk(a, b);
@@ -67,7 +67,7 @@ describe('LinkKeeper', () => {
     expect(b.keeper.isAgreed(a.name, b.out.now)).to.equal(true);
   });
 
-  it('keeps it while either end needs it', () => {
+  it('keeps a link while either end needs it', () => {
     for (const needing of ['a', 'b'] as const) {
       const ends = pair();
       const other = needing === 'a' ? ends.b : ends.a;
@@ -79,7 +79,7 @@ describe('LinkKeeper', () => {
     }
   });
 
-  it('keeps one over which something came a short while ago', () => {
+  it('keeps a link that was used recently', () => {
     const { a, b } = pair();
     b.keeper.onUsed(a.name, b.out.now - idleMs / 2);
     a.keeper.onTimer(a.out);
@@ -87,7 +87,7 @@ describe('LinkKeeper', () => {
     expect(a.links.isOpen(b.name)).to.equal(true);
   });
 
-  it('keeps it when it came to be needed between question and answer', () => {
+  it('keeps a link that becomes needed between request and answer', () => {
     const { a, b } = pair();
     a.keeper.onTimer(a.out);
     a.needed.add(b.name);
@@ -95,7 +95,7 @@ describe('LinkKeeper', () => {
     expect(a.links.isOpen(b.name)).to.equal(true);
   });
 
-  it('takes the end of a link that it came to need for a loss', () => {
+  it('treats an agreed close as a loss if it needs the link by then', () => {
     const { a, b } = pair();
     a.keeper.onTimer(a.out);
     talk(a, b);
@@ -103,7 +103,7 @@ describe('LinkKeeper', () => {
     expect(b.keeper.isAgreed(a.name, b.out.now)).to.equal(false);
   });
 
-  it('does nothing on an answer that it did not ask for, or that comes late', () => {
+  it('ignores an unsolicited or late answer', () => {
     const { a, b } = pair();
     a.keeper.onMessage(b.name, { type: 'linkKeeper.idleOk' }, a.out);
     a.keeper.onTimer(a.out);
@@ -113,7 +113,7 @@ describe('LinkKeeper', () => {
     expect(a.out.counts.get('linkKeeper.strayAnswer')).to.equal(2);
   });
 
-  it('closes none of a few links', () => {
+  it('closes no link while it has no more than linkCountMin', () => {
     const { a } = pair();
     const few = new LinkKeeper(
       { ring: a.ring, links: a.links, isNeeded: () => false },

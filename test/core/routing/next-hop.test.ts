@@ -36,20 +36,20 @@ function choose(
 }
 
 describe('chooseHop', () => {
-  it('takes the peer next before the key when round trips are not known, or alike', () => {
+  it('picks the closest peer before the key when round trips are unknown or equal', () => {
     const known = [0.1, 0.26, 0.4, 0.45, 0.5, 0.9].map(at);
     expect(choose(known, 0.49)?.peer).to.equal('at-0.45');
     const roundTrips = Object.fromEntries(known.map(ref => [ref.peer, 20]));
     expect(choose(known, 0.49, { roundTrips })?.peer).to.equal('at-0.45');
   });
 
-  it('takes the nearer one of two in the interval of the key', () => {
+  it('picks the peer with the shorter round trip within the interval of the key', () => {
     const known = [at(0.3), at(0.4)];
     const roundTrips = { 'at-0.3': 10, 'at-0.4': 200 };
     expect(choose(known, 0.49, { roundTrips })?.peer).to.equal('at-0.3');
   });
 
-  it('never takes one before that interval, however near, when there is one in it', () => {
+  it('picks a peer before that interval only if there is none in it', () => {
     const known = [at(0.24), at(0.3)];
     expect(choose(known, 0.49, { roundTrips: { 'at-0.24': 1, 'at-0.3': 900 } })?.peer).to.equal(
       'at-0.3',
@@ -57,20 +57,20 @@ describe('chooseHop', () => {
     expect(choose([at(0.24)], 0.49)?.peer, 'but when there is none').to.equal('at-0.24');
   });
 
-  it('takes the owner itself when it stands at the key, and nobody behind it', () => {
+  it('picks a peer at the position of the key, and never one beyond it', () => {
     const known = [at(0.3), at(0.49), at(0.6)];
     const roundTrips = { 'at-0.3': 1, 'at-0.49': 900, 'at-0.6': 1 };
     expect(choose(known, 0.49, { roundTrips })?.peer).to.equal('at-0.49');
     expect(choose([at(0.6), self], 0.49)).to.equal(null);
   });
 
-  it('leaves out whoever is of no use', () => {
+  it('skips unusable peers', () => {
     const known = [at(0.3), at(0.4)];
     expect(choose(known, 0.49, { unusable: known.slice(1) })?.peer).to.equal('at-0.3');
     expect(choose(known, 0.49, { unusable: known })).to.equal(null);
   });
 
-  it('leaves no more to go than the finger for the key would, whatever the round trips', () => {
+  it('advances at least as far as the finger for the key, for any round trips', () => {
     const peers = fc.uniqueArray(fc.double({ min: 0.0001, max: 0.9999, noNaN: true }), {
       minLength: 1,
       maxLength: 30,

@@ -30,14 +30,14 @@ function forward(fields: Partial<Forward<Word>>): Forward<Word> {
 }
 
 describe('Router', () => {
-  it('goes by peers before the key, and delivers where the range holds it', () => {
+  it('forwards through peers before the key, and delivers at the peer whose range contains it', () => {
     const mesh = new Mesh({ a: 100, b: 200, c: 300, d: 400 });
     mesh.linkAll();
     expect(mesh.request('a', 350).answer).to.equal('d');
     expect(walk(mesh)).to.equal('a c d');
   });
 
-  it('steps back along a branch to the peer that its root does not know of', () => {
+  it('goes back along a branch to an owner that the root of the branch does not know', () => {
     // b joined between a and c, and has no link to a: a follows c still, which has b before it.
     const mesh = new Mesh({ a: 100, b: 200, c: 300 });
     mesh.linkAll([['a', 'b']]);
@@ -49,7 +49,7 @@ describe('Router', () => {
     expect(walk(mesh)).to.equal('a c b');
   });
 
-  it('speaks for a peer that has left the ring through whoever it has a link to', () => {
+  it('routes the request of a peer that has handed over its range through any open link', () => {
     const mesh = new Mesh({ a: 100, b: 200, c: 300, d: 400 });
     mesh.linkAll([
       ['a', 'b'],
@@ -63,7 +63,7 @@ describe('Router', () => {
     expect(walk(mesh)).to.equal('a c d');
   });
 
-  it('returns the way it came from a branch that ends, and tries the next one there', () => {
+  it('backtracks from a dead-end branch, and tries the next successor', () => {
     // c lost b; b follows d. a, the root, follows c, and knows d as its second successor.
     const mesh = new Mesh({ a: 100, b: 200, c: 300, d: 400 });
     mesh.linkAll([
@@ -86,7 +86,7 @@ describe('Router', () => {
     expect(walk(mesh)).to.equal('a c a d b');
   });
 
-  it('returns inside a branch too, to the peer before its first mention', () => {
+  it('backtracks inside a branch too, and tries the next branch there', () => {
     // Behind e are the branches d and c, and behind d nobody that it reaches: the owner b follows c.
     const mesh = new Mesh({ a: 100, b: 200, c: 300, d: 400, e: 500 });
     mesh.linkAll([
@@ -119,7 +119,7 @@ describe('Router', () => {
     expect(walk(mesh)).to.equal('a e c e d b');
   });
 
-  it('fails to the origin when every branch has ended, after a bounded walk', () => {
+  it('fails at the origin after a bounded walk when all branches are dead ends', () => {
     const mesh = new Mesh({ a: 100, b: 200, c: 300, d: 400, e: 500 });
     mesh.linkAll([
       ['a', 'b'],
@@ -141,14 +141,14 @@ describe('Router', () => {
     expect(a.router.pendingCount).to.equal(0);
   });
 
-  it('takes the successor after the next when that one is out of reach', () => {
+  it('uses the second successor when the first is unreachable', () => {
     const mesh = new Mesh({ a: 100, b: 200, c: 300, d: 400 });
     mesh.linkAll([['a', 'b']]);
     expect(mesh.request('a', 150).answer).to.equal('b');
     expect(walk(mesh)).to.equal('a c b');
   });
 
-  it('never delivers where the range does not hold the key, whatever the fingers are', () => {
+  it('delivers only at the responsible peer, even if all fingers are wrong', () => {
     const mesh = new Mesh({ a: 100, b: 200, c: 300, d: 400, e: 500, f: 600 });
     mesh.linkAll();
     const refs = [...mesh.nodes.values()].map(({ ref }) => ref);
@@ -168,7 +168,7 @@ describe('Router', () => {
     }
   });
 
-  it('says which ideal a finger stood for, and asks the receiver to judge that', () => {
+  it('tells a finger for which ideal it was used', () => {
     const mesh = new Mesh({ a: 100, b: 200, c: 300, d: 400 });
     mesh.linkAll();
     mesh.node('a').ideals.set('c' as PeerId, 260 as Id);
@@ -177,7 +177,7 @@ describe('Router', () => {
     expect(mesh.node('d').used, 'a successor is no finger').to.deep.equal([]);
   });
 
-  it('numbers the requests of two runs of a peer differently: no late answer finds another question', () => {
+  it('numbers the requests of two runs differently, so that late answers cannot match', () => {
     const numbersOf = (drawn: number): number[] => {
       const mesh = new Mesh({ a: 100, b: 200 });
       mesh.linkAll();
@@ -192,7 +192,7 @@ describe('Router', () => {
     expect(new Set([...first, ...second]).size).to.equal(4);
   });
 
-  it('has one request look for a peer that is gone, and the others go on when it is there', () => {
+  it('lets only one request search for an unreachable peer, and resumes the others when it links', () => {
     const mesh = new Mesh({ a: 100, b: 200, c: 300, x: 400 });
     mesh.linkAll();
     for (const name of ['a', 'b', 'c']) mesh.unlink(name, 'x');
@@ -221,7 +221,7 @@ describe('Router', () => {
     expect(answerCount).to.equal(21);
   });
 
-  it('looks again at once, by another way, when the first hop of a later look is lost', () => {
+  it('retries a search at once over another link when its first hop is lost', () => {
     const mesh = new Mesh({ a: 100, b: 200, c: 300, x: 400 });
     mesh.linkAll();
     for (const name of ['a', 'b', 'c']) mesh.unlink(name, 'x');
@@ -240,7 +240,7 @@ describe('Router', () => {
     expect(next?.to, 'a third one').to.be.oneOf(['b', 'c']).and.not.equal(first?.to);
   });
 
-  it('tries all ways before it tries one again that nobody has answered from', () => {
+  it('tries every first hop before it repeats one that did not answer', () => {
     const mesh = new Mesh({ a: 100, b: 200, c: 300, d: 400, e: 500 });
     mesh.linkAll([['a', 'e']]);
     const { router, out } = mesh.node('a');
@@ -255,7 +255,7 @@ describe('Router', () => {
     expect(new Set(hops.slice(3, 6)), 'and then again').to.deep.equal(new Set(['b', 'c', 'd']));
   });
 
-  it('loses a message whose trail does not end with the one who sent it', () => {
+  it('drops a message whose trail does not end with its sender', () => {
     const mesh = new Mesh({ a: 100, b: 200, c: 300 });
     mesh.linkAll();
     const c = mesh.node('c');
@@ -264,7 +264,7 @@ describe('Router', () => {
     expect(mesh.delivered).to.deep.equal([]);
   });
 
-  it('gives a walk up that is as long as a message may be', () => {
+  it('drops a message at the hop limit', () => {
     const mesh = new Mesh({ a: 100, b: 200, c: 300 });
     mesh.linkAll();
     const a = mesh.node('a');
@@ -273,7 +273,7 @@ describe('Router', () => {
     expect(a.out.counts.get('route.tooFar')).to.equal(1);
   });
 
-  it('comes to an end although its root is somebody who never saw it', () => {
+  it('ends the walk of a message whose root is an unknown peer', () => {
     const mesh = new Mesh({ a: 100, b: 200, c: 300, d: 400 });
     mesh.linkAll();
     const d = mesh.node('d');

@@ -89,7 +89,7 @@ describe('routing (simulated)', function () {
     });
   }
 
-  it('has right fingers again soon after peers have gone and come (seed 2)', () => {
+  it('repairs its fingers soon after peers have crashed, joined and left (seed 2)', () => {
     const sim = grown(48, { seed: 2 });
     untilPerfect(sim);
     untilFingersAreRight(sim);
@@ -102,7 +102,7 @@ describe('routing (simulated)', function () {
     untilFingersAreRight(sim);
   });
 
-  it('has right fingers soon after two rings have become one (seed 3)', () => {
+  it('repairs its fingers soon after two rings have merged (seed 3)', () => {
     const sim = grown(40, { seed: 3 });
     untilPerfect(sim);
     const ids = sim.members.map(({ id }) => id);
@@ -116,7 +116,7 @@ describe('routing (simulated)', function () {
 
   // Goal: correction-on-use works by itself. Method: while peers join, whatever corrects a finger
   // otherwise is lost; then two copies of the same world, one with traffic and one without.
-  it('corrects stale fingers by use, without a round that would (seed 4)', () => {
+  it('corrects stale fingers on use, without a refresh round (seed 4)', () => {
     const after = (lookupCount: number) => {
       let isLossy = false;
       const config = { fingers: { ...FINGER_CONFIG, refreshMsMax: 10_000_000 } };
@@ -156,7 +156,7 @@ describe('routing (simulated)', function () {
 
   // Goal: no finger makes a lookup wrong. Method: every answer about a range is a lie that gives its
   // sender all that lies between the asker and itself, and no correction arrives.
-  it('finds nobody but the owner although the tables are full of wrong fingers (seed 5)', () => {
+  it('finds the right owner although many fingers are wrong (seed 5)', () => {
     let isPoisoned = false;
     const sim = grown(32, {
       seed: 5,
@@ -203,7 +203,7 @@ describe('routing (simulated)', function () {
     });
   }
 
-  it('lets links go that nobody needs, and none that somebody does (seed 10)', () => {
+  it('closes idle links, and keeps those to neighbours and fingers (seed 10)', () => {
     const sim = grown(64, { seed: 10 });
     untilPerfect(sim);
     untilFingersAreRight(sim);
