@@ -58,7 +58,7 @@ const idsOf = (hosts: readonly SimulatedPeer[]): PeerId[] => hosts.map(({ id }) 
  * Goal: every peer's answer is in the result once, for one message and one report a peer, and never twice, whatever
  * crashes; what is missing is told. Method: whole peers, simulated, that answer with their names.
  */
-describe('questions to all (simulated)', function () {
+describe('ask, a question to all peers (simulated)', function () {
   this.timeout(120_000);
 
   for (const count of [1, 2, 3, 17, 64]) {
@@ -79,7 +79,7 @@ describe('questions to all (simulated)', function () {
   }
 
   for (const seed of sample([6, 8, 11, 24])) {
-    it(`counts nobody in a branch twice (seed ${seed})`, () => {
+    it(`counts each peer in a branch once (seed ${seed})`, () => {
       const sim = growBranched({ seed, config: MERGING }, 0.3);
       answer(sim);
       for (const origin of sim.random.sample(sim.members, 3)) {
@@ -92,7 +92,7 @@ describe('questions to all (simulated)', function () {
 
   let repeatedCount = 0;
   for (const seed of isLong ? seedsTo(12) : [1, 2, 3, 4, 5]) {
-    it(`has the answers of all that stay, each once, while peers crash under it (seed ${seed})`, () => {
+    it(`collects one answer from each surviving peer while peers crash (seed ${seed})`, () => {
       // Replicas are most of the cost. They add links, and so change who gets which part.
       const hasReplicas = isLong || seed === 2;
       const sim = grow(32, { seed, config: { hasReplicas, ...MERGING } });
@@ -119,12 +119,12 @@ describe('questions to all (simulated)', function () {
     });
   }
 
-  it('had parts to give to others', () => {
+  it('has reassigned parts of crashed peers in the tests above', () => {
     expect(repeatedCount, 'nothing was passed on: too mild a test').to.be.above(12);
   });
 
   for (const seed of seedsTo(4)) {
-    it(`has them when peers wake up to what others do for them by now (seed ${seed})`, () => {
+    it(`counts no answer twice when paused peers resume parts that were reassigned (seed ${seed})`, () => {
       const sim = grow(24, { seed, config: { hasReplicas: false, ...MERGING } });
       sim.run(10_000);
       answer(sim, () => sim.random.between(0, 300));
@@ -146,7 +146,7 @@ describe('questions to all (simulated)', function () {
     });
   }
 
-  it('tells why there is no answer: no handler, one that throws, one that hangs', () => {
+  it('reports a handler that is missing, throws or hangs as a failure of its peer', () => {
     const sim = grow(12, { seed: 3, config: MERGING });
     sim.run(10_000);
     const [origin, missing, broken, stuck] = sim.random.sample(sim.members, 4);
@@ -170,7 +170,7 @@ describe('questions to all (simulated)', function () {
     ]);
   });
 
-  it('is passed on by peers of an earlier release, and answered by none of them', () => {
+  it('is forwarded but not answered by peers of an earlier release', () => {
     /** What such a peer says: it takes over what it knows of a task, and reports no answers. */
     const isEarlier = (host: SimulatedPeer): boolean => host.number % 3 === 1;
     const tamper = (host: SimulatedPeer, _to: PeerId, message: PeerMessage): PeerMessage => {
@@ -199,7 +199,7 @@ describe('questions to all (simulated)', function () {
     expect(told.length, 'those behind them hear of a broadcast').to.be.above(0);
   });
 
-  it('leaves answers side by side where they cannot be merged, as many as there is room for', () => {
+  it('returns up to 16 separate answers if there is no merge function', () => {
     const sim = grow(24, { seed: 6 });
     sim.run(10_000);
     answer(sim);
@@ -208,7 +208,7 @@ describe('questions to all (simulated)', function () {
     expect([count, new Set(names).size, reached]).to.deep.equal([16, 16, 23]);
   });
 
-  it('takes no answer that nobody asked for', () => {
+  it('counts an answer with an unknown token as unexpected', () => {
     const sim = grow(2, { seed: 7 });
     const host = anyone(sim);
     answer(sim);

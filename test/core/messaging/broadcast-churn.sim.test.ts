@@ -55,7 +55,7 @@ function closeRingOverBranch(sim: Simulation): void {
  */
 describe('broadcast under churn (simulated)', () => {
   for (const seed of seedsTo(3)) {
-    it(`does not circle in a ring that has just closed (seed ${seed})`, () => {
+    it(`creates a bounded number of tasks in a ring that has just closed over a branch (seed ${seed})`, () => {
       const sim = grow(6, { seed, config: { hasReplicas: false, hasRelays: false } });
       sim.run(5_000);
       closeRingOverBranch(sim);
@@ -72,7 +72,7 @@ describe('broadcast under churn (simulated)', () => {
     });
   }
 
-  it('does not multiply the retries of one peer with those of the peers below it', () => {
+  it('keeps each peer within its retry limit when the peers below it report failures', () => {
     const parts = new Map<number, Interval & { hops: number }>();
     /** All but the origin's leaves report their whole part as unreached, as a peer does that has no time left. */
     const fail = (done: BroadcastDone): BroadcastDone => {

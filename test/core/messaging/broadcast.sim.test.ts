@@ -73,12 +73,12 @@ describe('broadcast (simulated)', function () {
     });
   }
 
-  it('had branches to reach', () => {
+  it('has met branches in the tests above', () => {
     expect(branchCount, 'branches: too mild a test').to.be.above(0);
   });
 
   for (const seed of seedsTo(6)) {
-    it(`reaches all that stay while peers crash under it, each once (seed ${seed})`, () => {
+    it(`reaches each surviving peer once while peers crash (seed ${seed})`, () => {
       const sim = grow(32, { seed });
       sim.run(10_000);
       const received = new Received(sim);
@@ -106,7 +106,7 @@ describe('broadcast (simulated)', function () {
       expect(Math.max(...passedOn), 'nothing was passed on: too mild a test').to.be.above(0);
     });
 
-    it(`tells which parts it could not reach in time (seed ${seed})`, () => {
+    it(`reports the intervals that it could not reach before the deadline (seed ${seed})`, () => {
       const sim = grow(24, { seed });
       sim.run(10_000);
       const received = new Received(sim);
@@ -129,7 +129,7 @@ describe('broadcast (simulated)', function () {
     });
   }
 
-  it('waits for nobody whose link is closed, as both had agreed, just when it is used', () => {
+  it('completes without a timeout when an idle link closes just as it is needed', () => {
     const calls: { readonly sinceMs: number; result: PeerResult | null; endMs: number }[] = [];
     const sim = new Simulation({
       seed: 1,
@@ -159,7 +159,7 @@ describe('broadcast (simulated)', function () {
     }
   });
 
-  it('is not told to a peer twice when it wakes to what others have passed on', () => {
+  it('is delivered once to a paused peer whose part was reassigned', () => {
     const sim = grow(24, { seed: 7 });
     sim.run(10_000);
     const received = new Received(sim);
@@ -176,7 +176,7 @@ describe('broadcast (simulated)', function () {
     expect(told).to.have.members(sim.members.filter(host => host !== origin).map(({ id }) => id));
   });
 
-  it('forgets what it has passed on, and bounds what it has to do', () => {
+  it('refuses calls above the job limit, and frees finished jobs', () => {
     const limited: SimulationOptions = {
       seed: 8,
       config: { messaging: { broadcast: { jobCountMax: 6 } } },
@@ -192,7 +192,7 @@ describe('broadcast (simulated)', function () {
     for (const host of sim.members) expect(host.peer!.messaging.broadcast.jobCount).to.equal(0);
   });
 
-  it('refuses nothing for the sake of what it has done', () => {
+  it('evicts finished jobs at the job limit instead of refusing new ones', () => {
     const sim = grow(3, { seed: 10, config: { messaging: { broadcast: { jobCountMax: 4 } } } });
     sim.run(5_000);
     const [origin, host] = sim.members as [SimulatedPeer, SimulatedPeer];
@@ -222,7 +222,7 @@ describe('broadcast (simulated)', function () {
     expect(host.peer!.counters.get('broadcast.refused') ?? 0).to.equal(0);
   });
 
-  it('counts a report that nobody asked for, and ignores it', () => {
+  it('counts a report for an unknown task as unexpected', () => {
     const sim = grow(3, { seed: 9 });
     const host = anyone(sim);
     const [from] = host.peer!.links.openLinks.keys();

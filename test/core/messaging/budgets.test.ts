@@ -12,7 +12,7 @@ describe('the budget for broadcasts', () => {
     expect(budgets.senders).to.deep.equal([{ peer: 'origin', messages: 1, bytes: 10, dropped: 0 }]);
   });
 
-  it('admits neither the repeat of a refused broadcast, nor a paid number of another run', () => {
+  it('refuses the repeat of a refused broadcast, and a number that only an earlier run has paid for', () => {
     const budgets = new Budgets();
     budgets.set(new Map([[ORIGIN.peer, { messagesPerSecond: 1 }]]));
     const admitted = [1, 2, 2].map(number => budgets.admitBroadcast(ORIGIN, number, 10, 0));

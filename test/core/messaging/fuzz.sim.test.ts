@@ -19,10 +19,10 @@ import { ask, handle, Received, replyOf, send } from './helpers.ts';
  * dropped, the bounds hold, and afterwards everything works. Method: messages of every type, of the
  * right form and with random contents, from a peer that there is a link to; and of the wrong form.
  */
-describe('messages of the services that make no sense (simulated)', function () {
+describe('fuzzing of the messaging protocols (simulated)', function () {
   this.timeout(120_000);
 
-  it('knows every type that there is', () => {
+  it('generates every message type except directory and survey messages', () => {
     const sim = grow(2, { seed: 1 });
     const types = [...messagingRoutedSchemas, ...messagingSchemas].map(
       schema => schema.entries.type.literal,
@@ -34,7 +34,7 @@ describe('messages of the services that make no sense (simulated)', function () 
   });
 
   for (let seed = 1; seed <= 3; seed++) {
-    it(`answers, counts or drops them, and works as before (seed ${seed})`, () => {
+    it(`leaves the peers working after well-formed messages with random contents (seed ${seed})`, () => {
       const sim = grow(6, { seed });
       const handled = handle(sim, 1);
       const received = new Received(sim);
@@ -66,7 +66,7 @@ describe('messages of the services that make no sense (simulated)', function () 
     });
   }
 
-  it('refuses each of them with a field of the wrong kind, but for one that a later release may have', () => {
+  it('finds that a field of the wrong type is rejected, and an unknown field is accepted', () => {
     const sim = grow(3, { seed: 4 });
     const host = anyone(sim);
     const from = linked(sim, host);
@@ -86,7 +86,7 @@ describe('messages of the services that make no sense (simulated)', function () 
     }
   });
 
-  it('refuses a payload that is too large', () => {
+  it('finds that a payload above the size limit is rejected', () => {
     const message = (size: number): PeerMessage => ({
       type: 'broadcast.delegate',
       origin: { peer: 'a' as PeerId, incarnation: 1, position: 0 as Id },

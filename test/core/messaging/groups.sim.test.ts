@@ -77,7 +77,7 @@ describe('groups (simulated)', function () {
   this.timeout(120_000);
 
   for (const seed of seedsTo(3)) {
-    it(`delivers to every member, once, and to nobody else (seed ${seed})`, () => {
+    it(`deliver a publication once to every other member, and to no other peer (seed ${seed})`, () => {
       const sim = grow(16, { seed });
       const members = sim.random.sample(sim.members, 6);
       join(sim, members);
@@ -98,7 +98,7 @@ describe('groups (simulated)', function () {
       }
     });
 
-    it(`misses no member when keepers crash, at any time after (seed ${seed})`, () => {
+    it(`deliver to every member at any time after two keepers have crashed (seed ${seed})`, () => {
       const sim = grow(20, { seed });
       const crashing = sim.random.sample(keepers(sim), 2);
       const members = sim.random.sample(
@@ -127,7 +127,7 @@ describe('groups (simulated)', function () {
       }
     });
 
-    it(`keeps members while peers join and leave around its keepers (seed ${seed})`, () => {
+    it(`keep their members while other peers join and leave the ring (seed ${seed})`, () => {
       const sim = grow(12, { seed });
       const members = sim.random.sample(sim.members, 4);
       join(sim, members);
@@ -145,7 +145,7 @@ describe('groups (simulated)', function () {
       expect(received.publications).to.have.length(24);
     });
 
-    it(`names a member that crashed, and misses it no more after that (seed ${seed})`, () => {
+    it(`report a crashed member as undelivered until its membership expires (seed ${seed})`, () => {
       const sim = grow(12, { seed });
       const members = sim.random.sample(sim.members, 4);
       join(sim, members);
@@ -160,7 +160,7 @@ describe('groups (simulated)', function () {
     });
   }
 
-  it('is left by who leaves, at once, and joined again', () => {
+  it('stop delivering to a member as soon as it leaves, and resume when it rejoins', () => {
     const sim = grow(10, { seed: 5 });
     const [a, b, from] = sim.random.sample(sim.members, 3);
     join(sim, [a!, b!]);
@@ -173,7 +173,7 @@ describe('groups (simulated)', function () {
     expect(texts).to.have.members([`${b!.id} one`, `${a!.id} two`, `${b!.id} two`]);
   });
 
-  it('arrives in order when one publication awaits the other', () => {
+  it('deliver publications in order if each is awaited', () => {
     const sim = grow(10, { seed: 6 });
     const [member, from] = sim.random.sample(sim.members, 2);
     join(sim, [member!]);
@@ -183,7 +183,7 @@ describe('groups (simulated)', function () {
     expect(received.publications.map(({ text }) => text)).to.deep.equal(texts);
   });
 
-  it('has nobody to tell in a group without members, and in a ring of one', () => {
+  it('deliver nothing if they have no members, or only the publisher', () => {
     const sim = grow(5, { seed: 7 });
     expect(published(sim.await(anyone(sim), publish('x'))).delivered).to.equal(0);
     const alone = grow(1, { seed: 8 });
@@ -194,7 +194,7 @@ describe('groups (simulated)', function () {
     expect(received.publications).to.deep.equal([]);
   });
 
-  it('brings a burst of publications to every member, though they wait for each other', () => {
+  it('deliver a burst of 400 publications to every member', () => {
     const sim = grow(5, { seed: 11, hasCodec: false });
     const [from, ...members] = sim.members;
     join(sim, members);
@@ -208,7 +208,7 @@ describe('groups (simulated)', function () {
   });
 
   for (const seed of seedsTo(3)) {
-    it(`has a member again as soon as that wakes (seed ${seed})`, () => {
+    it(`deliver to a paused member again after it resumes (seed ${seed})`, () => {
       const sim = grow(10, { seed, hasCodec: false });
       const members = sim.random.sample(sim.members, 3);
       join(sim, members);
@@ -224,7 +224,7 @@ describe('groups (simulated)', function () {
   }
 
   for (const seed of seedsTo(3)) {
-    it(`reaches the members of both sides once two rings are one (seed ${seed})`, () => {
+    it(`deliver to the members of both sides after a network partition heals (seed ${seed})`, () => {
       const sim = grow(12, { seed, hasCodec: false });
       const groups = [sim.members.slice(0, 3), sim.members.slice(3)];
       join(sim, [groups[0]![0]!, groups[1]![0]!]);
@@ -240,14 +240,14 @@ describe('groups (simulated)', function () {
     });
   }
 
-  it('passes the members of a lost range on to a keeper that is further back', () => {
+  it('forward handed-over members to a keeper that is beyond the predecessor', () => {
     const { sim, keeper, handOver } = afterMerge();
     handOver();
     sim.run(1_000);
     expect(recordCount(keeper)).to.equal(1);
   });
 
-  it('passes them on as soon as the link to the predecessor is open', () => {
+  it('forward handed-over members once the link to the predecessor has reopened', () => {
     const { sim, keeper, between, handOver } = afterMerge();
     sim.dropLink(between, keeper);
     expect(sim.runUntil(() => !between.peer!.links.isOpen(keeper.id), 1_000)).to.equal(true);
@@ -258,7 +258,7 @@ describe('groups (simulated)', function () {
     expect(recordCount(keeper)).to.equal(1);
   });
 
-  it('keeps who joins again at once, though an old word that it leaves comes twice', () => {
+  it('keep a member that has rejoined when its earlier leave request is retried', () => {
     let isLost = false;
     const sim = grow(8, {
       seed: 12,
@@ -282,7 +282,7 @@ describe('groups (simulated)', function () {
     }
   });
 
-  it('asks others for the members of a group that a keeper has no room for', () => {
+  it('deliver through other keepers when one keeper is at its group limit', () => {
     const groupKeeper = { groupCountMax: 3 };
     const sim = grow(6, { seed: 13, hasCodec: false, config: { messaging: { groupKeeper } } });
     const [member, from] = sim.random.sample(sim.members, 2);
@@ -296,7 +296,7 @@ describe('groups (simulated)', function () {
     }
   });
 
-  it('takes no more members and groups than it can keep, and says so', () => {
+  it('refuse a join with busy above the limits for members and groups', () => {
     const sim = grow(6, {
       seed: 9,
       config: {
@@ -317,7 +317,7 @@ describe('groups (simulated)', function () {
     expect(own.at(-1)).to.deep.include({ type: 'mailFailed', reason: 'busy' });
   });
 
-  it('forgets a group that nobody is in any more', () => {
+  it('are forgotten after all their members have crashed', () => {
     const sim = grow(8, { seed: 10 });
     const members = sim.random.sample(sim.members, 3);
     join(sim, members);

@@ -13,7 +13,7 @@ describe('joinIntervals', () => {
     expect(joined).to.deep.equal([interval(90, 99), interval(5, 9)]);
   });
 
-  it('makes no more of them than a report holds, and leaves none out', () => {
+  it('returns no more intervals than fit into a report, and still covers all input', () => {
     const many = Array.from({ length: 100 }, (_, i) => interval(10 * i, 10 * i + 1));
     const joined = joinIntervals(many, 0 as Id);
     expect(joined).to.have.length(INTERVALS_MAX);

@@ -58,7 +58,7 @@ describe('OwnAnswers', () => {
     expect(peer.tokens).to.have.length(1);
   });
 
-  it('answers again in place of a task that was given up, with what the handler said once', () => {
+  it('reuses the result of the handler for a task that replaces an abandoned one', () => {
     const peer = new Asked();
     const told: string[] = [];
     peer.want([1, 20, 3], { isNew: true, told });
@@ -72,7 +72,7 @@ describe('OwnAnswers', () => {
     expect(peer.tokens).to.have.length(1);
   });
 
-  it('answers to each that runs the same task: only one of them is heard', () => {
+  it('answers once for each run that executes the same task', () => {
     const peer = new Asked();
     peer.want([1, 20, 3, 30, 5], { isNew: true });
     expect(peer.want([1, 20, 4, 40, 6])).to.equal(true);
@@ -80,7 +80,7 @@ describe('OwnAnswers', () => {
     expect(peer.want([1, 20, 8, 50, 9])).to.equal(true);
   });
 
-  it('answers nothing that it may have answered before, and not too much at a time', () => {
+  it('refuses a question that it may have answered before, and questions above its limit', () => {
     const peer = new Asked();
     expect(peer.want([1, 20, 3])).to.equal(false);
     for (const name of ['a', 'b', 'c', 'd', 'e']) peer.want([1, 20, 3], { isNew: true, name });

@@ -19,7 +19,7 @@ describe('Repeats', () => {
     expect(repeats.note(A, 2, 2)).to.equal('new');
   });
 
-  it('never takes an old number for new, however many came after it', () => {
+  it('never reports a repeated number as new, even after it has left the window', () => {
     const repeats = new Repeats({ originCountMax: 4, numberCountMax: 8 });
     const numbers = Array.from({ length: 100 }, (_, i) => i * 3);
     for (const number of numbers) expect(repeats.note(A, 1, number)).to.equal('new');
@@ -29,7 +29,7 @@ describe('Repeats', () => {
     expect(repeats.note(A, 1, 298)).to.equal('new');
   });
 
-  it('remembers so many origins, and forgets the one not heard for longest', () => {
+  it('evicts the least recently seen origin at its limit', () => {
     const repeats = new Repeats({ originCountMax: 2, numberCountMax: 8 });
     const [b, c] = ['b' as PeerId, 'c' as PeerId];
     repeats.note(A, 1, 1);

@@ -46,7 +46,7 @@ describe('request (simulated)', function () {
       expect(Math.max(...repeats), 'repetitions: too mild a test').to.be.above(0);
     });
 
-    it(`waits for a slow handler, and asks it once (seed ${seed})`, () => {
+    it(`waits for a slow handler, and runs it once (seed ${seed})`, () => {
       const sim = grow(10, { seed });
       const handled = handle(sim, 6_500);
       const [from, to] = sim.random.sample(sim.members, 2);
@@ -54,7 +54,7 @@ describe('request (simulated)', function () {
       expect(handled).to.have.length(1);
     });
 
-    it(`says that it does not know when the peer restarts while it is asked (seed ${seed})`, () => {
+    it(`fails as lost, and is not run again, when the target restarts during the handler (seed ${seed})`, () => {
       const sim = grow(10, { seed });
       const handled = handle(sim, 3_000);
       const [from, to] = sim.random.sample(sim.members, 2);
@@ -67,7 +67,7 @@ describe('request (simulated)', function () {
       expect(handled, 'the second run was not asked to do it again').to.have.length(1);
     });
 
-    it(`asks the new run of a peer that had restarted before (seed ${seed})`, () => {
+    it(`reaches the new run of a peer that has restarted since the last request (seed ${seed})`, () => {
       const sim = grow(14, { seed });
       const handled = handle(sim, 5);
       const [from, to] = strangers(sim);
@@ -80,7 +80,7 @@ describe('request (simulated)', function () {
     });
   }
 
-  it('never runs twice under duplicates of every message, late ones included', () => {
+  it('runs its handler once despite duplicate messages, including late ones', () => {
     const sim = grow(10, { seed: 4 });
     const handled = handle(sim, 50);
     const copies: (() => void)[] = [];
@@ -106,7 +106,7 @@ describe('request (simulated)', function () {
     expect(handled).to.have.length(30);
   });
 
-  it('tells what the handler threw, that there is none, and that it is still at work', () => {
+  it('reports a handler that throws, is missing or is still running, and an unknown peer', () => {
     const sim = grow(6, { seed: 5 });
     const [from, to] = sim.random.sample(sim.members, 2);
     sim.onEvent.push((host, event) => {
@@ -134,7 +134,7 @@ describe('request (simulated)', function () {
     expect(replyOf(sim.await(from!, ask('nobody' as PeerId, 'x')))).to.equal('unknown');
   });
 
-  it('knows that a request to a peer long gone was not handled', () => {
+  it('fails as absent if the target crashed long ago', () => {
     const sim = grow(14, { seed: 6 });
     const [from, to] = strangers(sim);
     sim.crash(to);
@@ -143,7 +143,7 @@ describe('request (simulated)', function () {
     expect(replyOf(sim.await(from, ask(to.id, 'x')))).to.equal('absent');
   });
 
-  it('keeps what is running and answered within bounds, and forgets what nobody asks for', () => {
+  it('is refused above the record limit for one caller, and its record expires', () => {
     const sim = grow(5, {
       seed: 7,
       config: { messaging: { requests: { recordPerPeerCountMax: 5 } } },
@@ -164,7 +164,7 @@ describe('request (simulated)', function () {
     expect(to!.peer!.messaging.requestServer.recordCount).to.be.at.most(5);
   });
 
-  it('counts a reply to nothing, and does nothing else', () => {
+  it('counts a reply with an unknown token as unexpected', () => {
     const sim = grow(3, { seed: 8 });
     const host = anyone(sim);
     const outcome = { type: 'reply', payload: bytes('x') } as const;

@@ -59,7 +59,7 @@ describe('send (simulated)', function () {
       expect(Math.max(...repeats), 'repetitions: too mild a test').to.be.above(0);
     });
 
-    it(`finds a peer that came back as another run elsewhere (seed ${seed})`, () => {
+    it(`reaches a peer that has crashed and restarted (seed ${seed})`, () => {
       const sim = grow(10, { seed });
       const received = new Received(sim);
       const [from, to] = sim.random.sample(sim.members, 2);
@@ -73,7 +73,7 @@ describe('send (simulated)', function () {
     });
   }
 
-  it('says within three seconds that the ring does not know a peer', () => {
+  it('fails as unknown within three seconds for a peer that never joined', () => {
     const sim = grow(10, { seed: 5 });
     const beganMs = sim.nowMs;
     const result = sim.await(anyone(sim), send('nobody' as PeerId, 'hello'));
@@ -81,7 +81,7 @@ describe('send (simulated)', function () {
     expect(sim.nowMs - beganMs).to.be.below(3_000);
   });
 
-  it('says before the deadline that a peer known to the ring is gone', () => {
+  it('fails as absent before the deadline for a crashed peer', () => {
     const sim = grow(10, { seed: 6 });
     const [from, to] = sim.random.sample(sim.members, 2);
     sim.crash(to!);
@@ -92,7 +92,7 @@ describe('send (simulated)', function () {
     expect(sim.nowMs - beganMs).to.be.below(15_000);
   });
 
-  it('believes an old record no longer than it takes to find out', () => {
+  it('reaches a restarted peer within three seconds despite an outdated directory record', () => {
     const sim = grow(12, { seed: 7 });
     const received = new Received(sim);
     const [from, to] = sim.random.sample(sim.members, 2);
@@ -123,7 +123,7 @@ describe('send (simulated)', function () {
     expect(counts.get('mail.sendOk')).to.be.at.most(first);
   });
 
-  it('refuses to have more than so many messages to one peer under way', () => {
+  it('fails with busy above the limit of pending messages to one peer', () => {
     const sim = grow(6, {
       seed: 9,
       config: { messaging: { courier: { errandPerPeerCountMax: 8 } } },
@@ -139,7 +139,7 @@ describe('send (simulated)', function () {
     expect(from!.peer!.messaging.courier.pendingCount).to.equal(0);
   });
 
-  it('says that a peer is not there, in the place of it', () => {
+  it('is answered with notHere by a peer that is not the addressee', () => {
     const sim = grow(8, { seed: 10 });
     const host = anyone(sim);
     const [from] = host.peer!.links.openLinks.keys();
@@ -167,7 +167,7 @@ describe('send (simulated)', function () {
     ]);
   });
 
-  it('says so when the peer is there, and no application is', () => {
+  it('fails as absent if the peer runs without an application', () => {
     const sim = grow(4, { seed: 1, config: { messaging: { isAttended: false } } });
     const received = new Received(sim);
     const [from, to] = sim.members;

@@ -16,7 +16,7 @@ function ring(lostCount: number) {
 }
 
 describe('a survey', () => {
-  it('meets everybody, clockwise, with one message each', () => {
+  it('lists all peers clockwise, with one message each', () => {
     const sim = ring(0);
     let count = 0;
     sim.onSend.push((_, { type }) => {
@@ -32,13 +32,13 @@ describe('a survey', () => {
     expect(count).to.equal(6);
   });
 
-  it('asks again when its message is lost in a hole of the ring', () => {
+  it('is retried when its message is lost', () => {
     const sim = ring(2);
     const result = sim.await(sim.members[0]!, { type: 'survey' }, 4_000);
     expect(result.type === 'members' && result.members.length).to.equal(6);
   });
 
-  it('comes to an end when there is no way around', () => {
+  it('ends without a result at the deadline if all its messages are lost', () => {
     const sim = ring(Infinity);
     const beganMs = sim.nowMs;
     expect(sim.await(sim.members[0]!, { type: 'survey' }, 4_000).type).to.equal('nothing');
