@@ -61,7 +61,7 @@ describe('Tabring.relocate', () => {
       expect(await other.get('key')).to.equal(1);
     }));
 
-  it('stays where it is if the position is invalid or taken, or a request continues', () =>
+  it('keeps the position if the new one is invalid or taken, or a request is in progress', () =>
     withRings({ ...WORLD, count: 2 }, async ([a, b], sim) => {
       const { position } = a;
       expect(await codeOf(a.relocate(-1))).to.equal('invalid-argument');

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { grow } from '../scenario/helpers.ts';
 
 describe('a peer whose timers wait behind other work (simulated)', () => {
-  it('gives signs of life unasked, with the steps that it takes', () => {
+  it('sends heartbeats during its other steps, so it is not suspected', () => {
     const sim = grow(2, { seed: 1 });
     const [busy, other] = sim.members;
     sim.throttleTimers(busy!, 60_000);

@@ -49,7 +49,7 @@ describe('CallLanes', () => {
     expect(begun).to.deep.equal([1, 2, 3]);
   });
 
-  it('frees a key whose call has ended, was withdrawn or was given up', () => {
+  it('frees a key whose call has ended, was withdrawn or has timed out', () => {
     for (const free of [
       (lanes: CallLanes) => [1, 2].forEach(call => lanes.end(call, 'done', 1)),
       (lanes: CallLanes) => lanes.withdraw(2),

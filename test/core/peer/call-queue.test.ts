@@ -28,7 +28,7 @@ class Line {
 }
 
 describe('CallQueue', () => {
-  it('has two groups under way, and all that wait begin together when one is over', () => {
+  it('runs two groups of calls at a time, and starts waiting calls together when a group ends', () => {
     const line = new Line(4);
     for (let i = 0; i < 7; i++) line.enter();
     expect(line.begun).to.deep.equal([1, 2]);
@@ -40,7 +40,7 @@ describe('CallQueue', () => {
     expect(line.begun).to.deep.equal([1, 2, 3, 4, 5, 6, 7]);
   });
 
-  it('has calls with one key begin together, or wait for each other, and nobody else for them', () => {
+  it('starts calls with one key together or in order, without delaying other keys', () => {
     const line = new Line(2);
     line.enter({ key: 'a' });
     line.enter({ key: 'a' });
@@ -58,7 +58,7 @@ describe('CallQueue', () => {
     expect(line.begun).to.deep.equal([1, 4, 2, 3, 5]);
   });
 
-  it('never begins what was withdrawn, wherever it waits', () => {
+  it('never starts a call that was withdrawn while it waited', () => {
     const line = new Line(1);
     line.enter({ key: 'a' });
     line.enter({ key: 'a' });
@@ -71,7 +71,7 @@ describe('CallQueue', () => {
     expect(line.queue.waitingCount).to.equal(0);
   });
 
-  it('lets calls wait for as long as others get done, and says why when none does', () => {
+  it('times out a waiting call only if no call succeeds, and reports the reason', () => {
     const line = new Line(1);
     for (let i = 0; i < 3; i++) line.enter();
     line.queue.end(1, 'done', 900);
@@ -85,7 +85,7 @@ describe('CallQueue', () => {
     expect([...line.givenUp]).to.deep.equal([[last, waited]]);
   });
 
-  it('has nobody wait for long for calls that are held up', () => {
+  it('starts waiting calls when the running ones have stalled for 500 ms', () => {
     const line = new Line(2);
     for (let i = 0; i < 5; i++) line.enter();
     line.queue.expire(499);
@@ -98,7 +98,7 @@ describe('CallQueue', () => {
     expect(line.begun).to.deep.equal([1, 2, 3, 4, 5]);
   });
 
-  it('waits for the slowest owner, to whom the ring owes what was done', () => {
+  it('starts no call while too many commits have yet to reach the slowest owner', () => {
     let owedCount = 100;
     const line = new Line(2, () => owedCount);
     line.enter();
@@ -119,13 +119,13 @@ describe('CallQueue', () => {
     return begunCount;
   }
 
-  it('does not rest while no other user of the ring has work', () => {
+  it('does not pause after a large group while other peers are idle', () => {
     const line = new Line(64);
     const begunCount = endLargeGroup(line);
     expect(line.begun).to.have.length.above(begunCount);
   });
 
-  it('rests after many calls while others have work, but never for so long that calls are given up', () => {
+  it('pauses after a large group while other peers are active, without timing calls out', () => {
     const line = new Line(64);
     line.areOthersActive = true;
     const begunCount = endLargeGroup(line);
@@ -136,7 +136,7 @@ describe('CallQueue', () => {
     expect(line.givenUp.size).to.equal(0);
   });
 
-  it('takes a hundred thousand calls that end at once in no time that anybody notices', () => {
+  it('drains 100,000 calls that end synchronously', () => {
     let endCount = 0;
     const queue = new CallQueue({ pace: { ...PACE_CONFIG, firstCount: 1, countMax: 1 } });
     const end = (call: number) => {

@@ -88,10 +88,10 @@ function converse(sim: Simulation): void {
   }
 }
 
-describe('a peer that is sent garbage over an open link', function () {
+describe('a peer that receives invalid messages over an open link', function () {
   this.timeout(120_000);
 
-  it('drops and counts bytes that are no message, and nothing in it changes', () => {
+  it('drops and counts random bytes, and keeps its state', () => {
     const sim = grow(5, { seed: 1 });
     const random = new Random(5);
     const peer = anyone(sim).peer!;
@@ -109,7 +109,7 @@ describe('a peer that is sent garbage over an open link', function () {
     expect(stateOf(peer)).to.equal(before);
   });
 
-  it('drops and counts messages with one thing wrong in them', () => {
+  it('keeps its state when a message has one malformed field', () => {
     const sim = grow(6, { seed: 2 });
     const recorded = recordMessages(sim);
     converse(sim);
@@ -134,7 +134,7 @@ describe('a peer that is sent garbage over an open link', function () {
     expect(refused, 'messages that were refused').to.be.above(recorded.length / 3);
   });
 
-  it('survives well-formed messages that make no sense, and the ring heals', () => {
+  it('keeps its data and its ring when messages are replayed to the wrong peers', () => {
     const sim = grow(6, { seed: 3 });
     const expected = fill(sim, 10);
     const recorded = recordMessages(sim);
@@ -156,7 +156,7 @@ describe('a peer that is sent garbage over an open link', function () {
     expectAll(sim, expected);
   });
 
-  it('ignores messages of peers that it has no link to', () => {
+  it('ignores messages from peers that it has no link to', () => {
     const sim = grow(4, { seed: 4 });
     const peer = anyone(sim).peer!;
     const before = stateOf(peer);
@@ -172,7 +172,7 @@ describe('a peer that is sent garbage over an open link', function () {
     expect(peer.counters.get('message.stray')).to.equal(1);
   });
 
-  it('ignores what a peer says in the name of another', () => {
+  it('ignores ring messages that name another peer as their sender', () => {
     const sim = grow(4, { seed: 5 });
     const peer = anyone(sim).peer!;
     const from = someoneLinkedTo(peer);

@@ -3,7 +3,7 @@ import { grow } from '../scenario/helpers.ts';
 
 /** Others go by what a peer says last: see `LastWords`. */
 describe('a peer that has said goodbye', () => {
-  it('says its last words on every link, before it ends that', () => {
+  it('sends its last words before the goodbye on every link', () => {
     const sim = grow(3, { seed: 1 });
     const [host, ...others] = sim.livePeers;
     const effects = host?.peer?.step({ type: 'command', command: { type: 'goodbye' } }) ?? [];
@@ -14,7 +14,7 @@ describe('a peer that has said goodbye', () => {
     }
   });
 
-  it('does nothing more, whatever comes', () => {
+  it('ignores all further messages, timers and commands', () => {
     const sim = grow(3, { seed: 2 });
     const [host, other] = sim.livePeers;
     const peer = host?.peer;

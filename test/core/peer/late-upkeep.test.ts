@@ -27,7 +27,7 @@ function withLateCode(): { sim: Simulation; server: { hasCode: boolean } } {
   return { sim, server };
 }
 
-describe('peers whose code for upkeep comes late', () => {
+describe('peers whose upkeep code loads late', () => {
   it('serve data without it, and continue and merge networks when it arrives', async () => {
     const { sim, server } = withLateCode();
     await sim.drive(async () => {

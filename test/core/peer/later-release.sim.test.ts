@@ -16,11 +16,11 @@ function farApart(sim: Simulation): Record<'by' | 'at' | 'far', SimulatedPeer> {
   throw new Error('everybody has a link to everybody');
 }
 
-describe('a later release on the ring (simulated)', function () {
+describe('a peer that receives messages of a later release (simulated)', function () {
   this.timeout(120_000);
 
   for (const workload of ['append', 'set', 'range'] as const) {
-    it(`has more to say of everything, and ${workload} goes on through a storm`, () => {
+    it(`ignores unknown fields, and runs the ${workload} workload correctly under faults`, () => {
       const faults = ['crash', 'churn', 'partition', 'link', 'disk'] as const;
       const options = { seed: 3, nodes: 6, durationMs: 8_000, faults, workload };
       const { found, work } = runOverlay({
@@ -33,7 +33,7 @@ describe('a later release on the ring (simulated)', function () {
     });
   }
 
-  it('asks what this one does not know: that is passed on, and answered with so much', () => {
+  it('forwards a request of an unknown type, and its target answers routing.unknown', () => {
     const sim = grow(24, { seed: 1 });
     const { by, at, far } = farApart(sim);
     const answers: string[] = [];
@@ -60,7 +60,7 @@ describe('a later release on the ring (simulated)', function () {
     expect(answers).to.include(`${far.id} routing.unknown`);
   });
 
-  it('says what this one does not know over a link: that is counted, and nothing happens', () => {
+  it('counts a link message of an unknown type as unknown, not as malformed', () => {
     const sim = grow(3, { seed: 2 });
     const [at, by] = sim.members as [SimulatedPeer, SimulatedPeer];
     sim.inject(at, by.id, encode({ type: 'future.news', of: 1 }));

@@ -14,25 +14,25 @@ function paceAfter(rounds: number, tookMs: (count: number) => number, isFull = t
 }
 
 describe('Pace', () => {
-  it('has ever more calls under way while they do not take longer for it', () => {
+  it('raises the concurrency limit to its maximum while latency stays constant', () => {
     expect(paceAfter(40, () => 30).count).to.equal(PACE_CONFIG.countMax);
   });
 
-  it('stays where calls take two or three times as long as alone', () => {
+  it('settles at a moderate limit if latency grows with concurrency', () => {
     // Each further one beside it makes a call 5 ms longer.
     const { count } = paceAfter(100, others => 50 + 5 * others);
     expect(count).to.be.within(5, 30);
   });
 
-  it('does not grow when nobody waits', () => {
+  it('keeps its limit while no call waits', () => {
     expect(paceAfter(40, () => 30, false).count).to.equal(PACE_CONFIG.firstCount);
   });
 
-  it('has one at a time at last where nothing else helps', () => {
+  it('falls to one or two calls if latency is proportional to concurrency', () => {
     expect(paceAfter(100, count => 100 * count).count).to.be.at.most(2);
   });
 
-  it('slows down for the slowest, to whom it takes ever longer to arrive', () => {
+  it('lowers its limit while commits take ever longer to reach the slowest owner', () => {
     const pace = new Pace();
     for (let nowMs = 0; nowMs < 10_000; nowMs += 100) {
       pace.measure('answer', 20, true, nowMs);

@@ -17,7 +17,7 @@ function declaredIn(folder: string): string[] {
 }
 
 describe('the registration of messages', () => {
-  it('covers every schema: an unregistered message would be dropped as that of a later release', () => {
+  it('covers every schema, so that no message is dropped as unknown', () => {
     const declared = ['ring', 'routing', 'messaging', 'replication', 'transaction'].flatMap(
       declaredIn,
     );

@@ -38,7 +38,7 @@ function crashes(hub: number, random: Random): Fault[] {
  */
 describe('relays that crash, where half of all pairs cannot link', () => {
   for (let seed = 1; seed <= (isLong ? 200 : 2); seed++) {
-    it(`lose nothing, and end in one perfect ring (seed ${seed})`, () => {
+    it(`lose no data, and the ring converges (seed ${seed})`, () => {
       const random = new Random(seed);
       const hub = 1 + random.below(2);
       const plan = crashes(hub, random);

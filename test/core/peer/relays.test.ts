@@ -80,7 +80,7 @@ function goodbyeOf(sim: Simulation, from: Tabring, to: Tabring) {
 }
 
 describe('relayed links', () => {
-  it('are not looked for where direct links work', async () => {
+  it('cause no traffic where direct links work', async () => {
     const traceOf = async (hasRelays: boolean): Promise<string> => {
       const world = new World({ config: { hasRelays } });
       await world.sim.drive(async () => {
@@ -106,7 +106,7 @@ describe('relayed links', () => {
     });
   });
 
-  it('are asked of no other peer while the always-on peer may answer', () => {
+  it('are requested twice from the always-on peer before another peer is asked', () => {
     const asked: PeerId[] = [];
     const [server, tab, other] = ['server', 'tab', 'other'] as [PeerId, PeerId, PeerId];
     const ports = {
@@ -122,7 +122,7 @@ describe('relayed links', () => {
     expect(asked).to.deep.equal([server, server, tab]);
   });
 
-  it('give way to a direct link that becomes possible much later', () => {
+  it('are replaced by a direct link that becomes possible much later', () => {
     const world = new Homes([1]);
     return world.run([{}], async (a, b) => {
       world.sim.stopSignaling(); // A first contact would make a direct link, too.
@@ -169,7 +169,7 @@ describe('relayed links', () => {
     });
   });
 
-  it('keep bulk frames in order on each leg, however short they are', () => {
+  it('queue even a one-byte bulk frame as bulk, to keep the order', () => {
     const [from, to] = ['a' as PeerId, 'b' as PeerId];
     const part = { isBulk: true, offset: RELAY_FRAME_BYTES, bytes: Uint8Array.of(1), isLast: true };
     const frame = { type: 'relay.frame', from, to, depth: 1, link: 1, ...part } as const;
@@ -200,7 +200,7 @@ describe('relayed links', () => {
   });
 
   for (const end of ['close', 'crash'] as const) {
-    it(`move to another relay after a ${end} of theirs, which is no goodbye`, () => {
+    it(`move to another relay after a ${end} of their relay, without reporting a goodbye`, () => {
       const world = new Homes([1, 2]);
       return world.run([{}, {}], async (a, b, ...hubs) => {
         const events = world.eventsOf(a, b);
@@ -214,7 +214,7 @@ describe('relayed links', () => {
     });
   }
 
-  it('drop what a former run has sent, or was sent', () => {
+  it('drop messages from or to an earlier run of a peer', () => {
     const world = new Homes([1]);
     const { sim } = world;
     return world.run([{}], async (a, b, hub) => {
@@ -237,7 +237,7 @@ describe('relayed links', () => {
     });
   });
 
-  it('pass on only what the sender says in its own name', () => {
+  it('do not forward a frame that names another peer as its sender', () => {
     const world = new Homes([1]);
     return world.run([{}, {}], async (a, b, hub, third) => {
       const events = world.eventsOf(b, a);
@@ -276,7 +276,7 @@ describe('relayed links', () => {
     });
   });
 
-  it('are made by a relay that first has to link to the other side', () => {
+  it('make the relay dial the target if it has no link to it', () => {
     const canLink = (a: PeerId, b: PeerId) => {
       const [low, high] = [numberOf(a), numberOf(b)].sort((x, y) => x - y) as [number, number];
       return high <= 40 || low === 1;
@@ -306,7 +306,7 @@ describe('relayed links', () => {
     expect(sim.runUntil(() => hub.peer!.links.isOpen(far.id), 2_000)).to.equal(true);
   });
 
-  it('leave tabs of an earlier release on the ring', () => {
+  it('work in a ring that has a tab of an earlier release', () => {
     const coreOf = olderCores('10975ca3', ({ number }) => number === 2);
     const world = new Homes([1, 2], { coreOf });
     return world.run([{}, {}], async (a, b, hub, older) => {
@@ -316,7 +316,7 @@ describe('relayed links', () => {
     });
   });
 
-  it('are named by a join that fails for lack of them', () => {
+  it('are mentioned in the error of a join that gets no link', () => {
     const world = new Homes([1], { join: { ...JOIN, timeoutMs: 3_000 } });
     world.filter = (_, { type }) => !type.startsWith('relay.');
     return world.sim.drive(async () => {

@@ -47,7 +47,7 @@ function suspicionsOf(sim: Simulation, victim: SimulatedPeer): Map<SimulatedPeer
 describe('peers that are tuned while they run (simulated)', function () {
   this.timeout(120_000);
 
-  it('say what is in force, from their configuration on', () => {
+  it('report their configured values first, and the tuned values afterwards', () => {
     const sim = grow(1, { seed: 1, config: { ring: { stabilizeMs: 700 } } });
     const { peer } = sim.members[0]!;
     expect(peer!.tuning).to.deep.equal({
@@ -66,7 +66,7 @@ describe('peers that are tuned while they run (simulated)', function () {
   });
 
   for (const seed of seedsTo(4)) {
-    it(`are one ring with peers of the other end, and nobody is suspected (seed ${seed})`, () => {
+    it(`keep a stable ring without suspicions when the slowest and fastest settings are mixed (seed ${seed})`, () => {
       const sim = grow(12, { seed });
       sim.members.forEach((host, i) => tune(host, i % 2 === 0 ? SLOW : QUICK));
       let suspicionCount = 0;
@@ -90,7 +90,7 @@ describe('peers that are tuned while they run (simulated)', function () {
     });
   }
 
-  it('notice the end of a neighbour as soon as they were told to', () => {
+  it('suspect a crashed neighbour after the tuned timeout', () => {
     const noticedMs = (tuning: Tuning): number => {
       // A larger ring closes the gap before the slow timeout, and the victim is then no neighbour any more.
       const sim = grow(2, { seed: 9 });

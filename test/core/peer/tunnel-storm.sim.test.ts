@@ -56,7 +56,7 @@ describe('tunnels, with changing routes and restarts of the server', () => {
 
   // Seed 1 has spread placement, and seed 4 the default one.
   for (const seed of isLong ? seedsTo(100) : [1, 4]) {
-    it(`lose nothing, and make progress (seed ${seed})`, () => {
+    it(`lose no data, and let transactions commit (seed ${seed})`, () => {
       counts.tunnels = 0;
       let storm!: { sim: Simulation; blocked: string };
       const { found, work } = runOverlay({

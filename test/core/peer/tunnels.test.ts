@@ -48,7 +48,7 @@ describe('a peer whose WebRTC is blocked', () => {
       expect(bob.snapshot().self?.incarnation).to.equal(before);
     }));
 
-  it('opens bulk pipes, and is told what live pipes need', () =>
+  it('opens bulk pipes, and fails live pipes with a hint at STUN or TURN', () =>
     withPair(async (_, ann, bob) => {
       ann.accept('echo', () => {});
       expect(await codeOf(bob.connect(ann.id, 'echo', { priority: 'live' }))).to.match(

@@ -14,14 +14,14 @@ function told(own: string | null, ...looks: (string | undefined)[][]): string[] 
 }
 
 describe('VersionWatch', () => {
-  it('tells when more than half of all run a later version, and not before', () => {
+  it('reports a later version only when more than half of the tabs run one', () => {
     expect(told('2026-12-21', ['2026-12-22'])).to.deep.equal([]);
     expect(told('2026-12-21', ['2026-12-22', '2026-12-22'])).to.deep.equal(['2026-12-22']);
     expect(told('2', ['3', '3', '2'])).to.deep.equal([]);
     expect(told('2', ['1', '1', '1'])).to.deep.equal([]);
   });
 
-  it('tells the latest version that more than half run, or run a later one than', () => {
+  it('reports the latest version that more than half of the tabs have reached', () => {
     expect(told('1', ['2', '3', '4'])).to.deep.equal(['2']);
     expect(told('1', ['3', '3', '2', '2'])).to.deep.equal(['2']);
   });
@@ -43,11 +43,11 @@ describe('VersionWatch', () => {
     expect(told('1.8.0', ['1.9.0', '1.10.0', '1.10.0', '1.10.0'])).to.deep.equal(['1.10.0']);
   });
 
-  it('tells each of them once', () => {
+  it('reports each version once', () => {
     expect(told('1', ['2', '2'], ['2', '2'], ['3', '3'], ['2', '2'])).to.deep.equal(['2', '3']);
   });
 
-  it('takes those that name none for no later ones, and tells nothing to a page that names none', () => {
+  it('does not count tabs without a version as later, and reports nothing without an own version', () => {
     expect(told('1', [undefined, undefined, '2'])).to.deep.equal([]);
     expect(told(null, ['2', '2'])).to.deep.equal([]);
   });

@@ -68,7 +68,7 @@ function writeOk(key: string): PeerMessage {
 }
 
 describe('WriteGate', () => {
-  it('holds a promise until what was written before it is durable, and nothing else', async () => {
+  it('holds an acknowledgement until earlier writes are durable, but lets a ping pass', async () => {
     const { gate, send, sent } = await setUp();
     const ping: PeerMessage = { type: 'detector.ping', sentMs: 1 };
     gate.write([change('a')], 'strict');
@@ -81,7 +81,7 @@ describe('WriteGate', () => {
     expect(sent).to.have.length(3);
   });
 
-  it('overlaps the writes to a vault, and holds each promise until its own', async () => {
+  it('overlaps writes to a vault, and holds each acknowledgement until its own write ends', async () => {
     const underWay: { keys: string[]; end: () => void }[] = [];
     const write = (changes: readonly Change[]) =>
       new Promise<void>(end => underWay.push({ keys: changes.map(({ key }) => key), end }));
@@ -114,7 +114,7 @@ describe('WriteGate', () => {
     }
   });
 
-  describe('with writes that nobody waits for', () => {
+  describe('with relaxed writes', () => {
     /** And notes each call of the store: how durable, and what. */
     async function setUpNoted() {
       const parts = await setUp();
@@ -128,7 +128,7 @@ describe('WriteGate', () => {
       return { ...parts, calls };
     }
 
-    it('writes them after a while, and makes sure of them before it promises anything', async () => {
+    it('writes them after a delay, and makes them durable before an acknowledgement', async () => {
       const { gate, send, clock, sent, calls } = await setUpNoted();
       gate.write([change('a')], 'relaxed');
       await turn();
@@ -145,7 +145,7 @@ describe('WriteGate', () => {
       expect(calls).to.deep.equal(['relaxed a', 'strict']);
     });
 
-    it('writes them with the next that somebody needs, each record once', async () => {
+    it('adds them to the next strict write, each record once', async () => {
       const { gate, send, clock, sent, calls } = await setUpNoted();
       for (const key of ['a', 'b', 'a']) gate.write([change(key)], 'relaxed');
       gate.write([change('c')], 'strict');
@@ -158,7 +158,7 @@ describe('WriteGate', () => {
       expect(calls).to.have.length(1);
     });
 
-    it('lets promises wait for them that nobody is in a hurry for', async () => {
+    it('holds a decideOk until the next strict write or the timer', async () => {
       const { gate, send, clock, sent, calls } = await setUpNoted();
       const done: PeerMessage = {
         type: 'route.answer',
@@ -181,7 +181,7 @@ describe('WriteGate', () => {
       expect(calls).to.deep.equal(['strict a b', 'strict c']);
     });
 
-    it('leaves them to the next attempt when the store turns out to be full', async () => {
+    it('adds them to the retry when the store is full', async () => {
       const { gate, clock, store, calls } = await setUpNoted();
       store.problem = FULL;
       gate.write([change('a')], 'strict');
@@ -194,14 +194,14 @@ describe('WriteGate', () => {
       expect(calls).to.deep.equal(['strict a', 'strict a b']);
     });
 
-    it('writes them at once for whoever wants to read the store', async () => {
+    it('writes them at once on flush', async () => {
       const { gate, store } = await setUpNoted();
       gate.write([change('a')], 'relaxed');
       await new Promise<void>(resolve => gate.flush(resolve));
       expect(store.written).to.deep.equal(['a']);
     });
 
-    it('gives a store that is slow all the rest at once, each record once', async () => {
+    it('combines all changes behind a slow write into one write, each record once', async () => {
       const { gate, send, store, sent, calls } = await setUpNoted();
       const write = store.write.bind(store);
       let finish = (): void => {};
@@ -229,7 +229,7 @@ describe('WriteGate', () => {
       expect(calls).to.have.length(2);
     });
 
-    it('begins no write when it is stopped: whoever has the store next would wait for it', async () => {
+    it('does not write them when it is stopped', async () => {
       const { gate, clock, calls } = await setUpNoted();
       gate.write([change('a')], 'relaxed');
       gate.stop();
@@ -239,7 +239,7 @@ describe('WriteGate', () => {
     });
   });
 
-  it('tells once that the store is gone, and promises nothing that needs it', async () => {
+  it('reports a lost store once, and sends no acknowledgement that depends on it', async () => {
     const { gate, send, store, sent, told } = await setUp();
     const gone = new TabringError('store-failed', 'cleared');
     store.problem = gone;
@@ -255,7 +255,7 @@ describe('WriteGate', () => {
     expect(store.onLost).to.equal(null);
   });
 
-  it('promises nothing of what a full store refused, however often it is asked', async () => {
+  it('withholds acknowledgements only for slots that a full store has refused, also on a repeat', async () => {
     const { gate, send, store, sent, told } = await setUp();
     store.problem = FULL;
     gate.write([change('a')], 'strict');
@@ -268,7 +268,7 @@ describe('WriteGate', () => {
     expect(told).to.deep.equal(['store-full']);
   });
 
-  it('leaves a full store alone when a caller waits for all writes', async () => {
+  it('completes a flush at once without retrying a full store', async () => {
     const { gate, store, clock, told } = await setUp();
     store.problem = FULL;
     gate.write([change('a')], 'strict');
@@ -281,7 +281,7 @@ describe('WriteGate', () => {
     expect(clock.alarms.size, 'attempts that are planned').to.equal(1);
   });
 
-  it('answers for slots of which only tidying up was refused, and not for those with new promises', async () => {
+  it('acknowledges for a slot if only its cleanup was refused, but not after another refused write', async () => {
     const { gate, send, store, sent } = await setUp();
     store.problem = FULL;
     const records: Change = {
@@ -300,7 +300,7 @@ describe('WriteGate', () => {
     expect(sent).to.have.length(1);
   });
 
-  it('writes all that was refused in order once there is room, and then keeps its promises', async () => {
+  it('writes refused changes in order once there is room, and then sends the held acknowledgements', async () => {
     const { gate, send, store, clock, sent, told } = await setUp();
     gate.write([change('before')], 'strict');
     await turn();
@@ -326,7 +326,7 @@ describe('WriteGate', () => {
     expect(sent.at(-1)).to.deep.equal(writeOk('after'));
   });
 
-  it('tries again at once when more is to be written', async () => {
+  it('retries a refused write at once when a new write arrives', async () => {
     const { gate, send, store, sent } = await setUp();
     store.problem = FULL;
     gate.write([change('a')], 'strict');
@@ -341,7 +341,7 @@ describe('WriteGate', () => {
     expect(sent).to.deep.equal([writeOk('b'), writeOk('c')]);
   });
 
-  it('gives up a store that fails, has another owner, or is full for too long', async () => {
+  it('reports a store as lost if it fails, is superseded, or refuses too many bytes', async () => {
     for (const [code, expected] of [
       ['store-failed', 'lost: store-failed'],
       ['superseded', 'lost: superseded'],
@@ -361,7 +361,7 @@ describe('WriteGate', () => {
     expect(told).to.include('lost: store-full');
   });
 
-  it('leaves the store to the next run when it is stopped while it tries again', async () => {
+  it('neither reopens nor writes the store when it is stopped during a retry', async () => {
     const { gate, store, clock, told } = await setUp();
     let openCount = 0;
     let say = (_isCurrent: boolean): void => undefined;
@@ -382,7 +382,7 @@ describe('WriteGate', () => {
     expect([openCount, store.written, told]).to.deep.equal([0, [], ['store-full']]);
   });
 
-  it('says nothing more when it is stopped', async () => {
+  it('sends and reports nothing after it is stopped', async () => {
     const { gate, send, store, clock, sent, told } = await setUp();
     store.problem = FULL;
     gate.write([change('a')], 'strict');
@@ -429,7 +429,7 @@ describe('the votes of a full store with a reserve', () => {
     return parts;
   }
 
-  it('never include one that was taken back, and wait for the record of the new one', async () => {
+  it('are not sent once taken back, and the new vote waits for its own record', async () => {
     const { gate, send, sent } = await afterVote([record([VALUE], true)]);
     expect(gate.takeBackVotes(id)).to.equal(true);
     gate.write([record([])], 'strict');
@@ -439,7 +439,7 @@ describe('the votes of a full store with a reserve', () => {
     expect(sent).to.deep.equal([vote(null)]);
   });
 
-  it('stay if they may have been sent, or if a view was refused', async () => {
+  it('cannot be taken back if they may have been sent, or if the store has refused a view', async () => {
     const view: Change = {
       table: 'cells',
       key: blockKey(blockOf(placement.slotOf('a'))),
