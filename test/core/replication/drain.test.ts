@@ -48,7 +48,7 @@ describe('a leaving holder', () => {
     });
   });
 
-  it('gives up before its timeout if no peer takes anything', () =>
+  it('gives up before its timeout if no peer takes over its cells', () =>
     withRings(BROWSER, async ([holder, other], sim) => {
       other.setRole('guest');
       const { isComplete, ms } = await leave(sim, holder);

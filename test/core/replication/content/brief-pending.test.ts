@@ -30,7 +30,7 @@ describe('the pending transactions of a copy', () => {
   const groups = [{ slots: [[0, 3]] as [number, number][], view: VIEW }];
   const pull = { type: 'replica.pull' as const, groups, digests: ['', '', '', ''], after: null };
 
-  it('carry a long plan once, and not at all to an owner that has it', () => {
+  it('carry a long plan once, and omit it for an owner that already has it', () => {
     const world = voted();
     const had = [...world.keeper('B').parts.locks.all()];
     const whole = world.ask('A', pull);
@@ -43,7 +43,7 @@ describe('the pending transactions of a copy', () => {
     expect(restore(never, []), 'an answer to another question').to.equal(null);
   });
 
-  it('are the same after they were shortened, whatever the asker has', () => {
+  it('are restored unchanged after shortening, for any set that the requester already has', () => {
     const [model] = voted().keeper('A').parts.locks.pendingIn(0) as [Pending];
     const outcome = { isCommitted: false, items: [{ key: 'k', version: null }] };
     const short = { ...model.plan, items: model.plan.items.slice(0, 1) };

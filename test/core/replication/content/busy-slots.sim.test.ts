@@ -33,7 +33,7 @@ describe('a slot that is written all the time', function () {
   this.timeout(120_000);
 
   for (const seed of seedsTo(3)) {
-    it(`forgets old deletions and nothing else, while owners are cut off (seed ${seed})`, () => {
+    it(`collects old deletions and keeps all values, although an owner is cut off (seed ${seed})`, () => {
       const replicas = { deletedMs: 1_000, repairMs: 700 };
       const sim = grow(4, { seed, slotCount: 2, config: { replicas } });
       const hosts = sim.members;
@@ -82,7 +82,7 @@ describe('BusyCollector', () => {
     return world;
   }
 
-  it('brings every cell the deletion, and the first cell every key, before it forgets', () => {
+  it('copies a deletion to every cell, and every key to the first cell, before it collects', () => {
     const world = collect(() => false);
     for (const name of ['X', 'B', 'C']) {
       expect(world.keeper(name).items.get(GONE), name).to.equal(null);
@@ -90,7 +90,7 @@ describe('BusyCollector', () => {
     }
   });
 
-  it('forgets nothing if a copy in either direction fails, or the floor is not raised', () => {
+  it('collects nothing if a copy in either direction fails, or the floor is not raised', () => {
     for (const world of [
       collect((from, _, { type }) => from === 'C' && type === 'replica.pull'),
       collect((from, to, { type }) => from === 'X' && to === 'B' && type === 'replica.pull'),

@@ -39,7 +39,7 @@ function raised(world: HandmadeReplicas, replicas: number[], digest?: string): C
 }
 
 describe('Collector', () => {
-  it('forgets a deletion at all owners once all are known to have the same', () => {
+  it('removes a deletion at all owners once their digests match', () => {
     const world = group();
     world.repair('X');
     world.run(100);
@@ -51,7 +51,7 @@ describe('Collector', () => {
     }
   });
 
-  it('forgets those, too, that were deleted later with a version below the floor', () => {
+  it('also removes a later deletion whose version is below the floor', () => {
     const world = group();
     world.repair('X');
     world.run(100);
@@ -68,7 +68,7 @@ describe('Collector', () => {
     }
   });
 
-  it('has all take no new key below the floor before it asks what they have', () => {
+  it('raises the floor first, so that no new key below it is accepted', () => {
     const world = collecting();
     world.repair('X');
     expect(world.take('B', 'collect.raise').payload.groups[0]?.floor).to.equal(5);
@@ -79,7 +79,7 @@ describe('Collector', () => {
     expect(said.reason).to.equal('tooLow');
   });
 
-  it('forgets nothing until every cell has answered', () => {
+  it('collects nothing until every cell has answered', () => {
     const world = collecting();
     world.repair('X');
     world.run(1);
@@ -93,7 +93,7 @@ describe('Collector', () => {
     expect(world.keeper('X').items.get(GONE)).to.equal(null);
   });
 
-  it('believes nobody what another’s cell has', () => {
+  it('ignores an answer for a cell that its sender does not own', () => {
     const world = collecting();
     world.repair('X');
     world.run(1);
@@ -102,7 +102,7 @@ describe('Collector', () => {
     expect(world.keeper('X').items.get(GONE)).to.not.equal(null);
   });
 
-  it('forgets nothing where one has something else', () => {
+  it('collects nothing if the digest of one cell differs', () => {
     const world = collecting();
     world.repair('X');
     world.run(1);
@@ -113,20 +113,20 @@ describe('Collector', () => {
     expect(world.takeAll('B', 'collect.drop')).to.deep.equal([]);
   });
 
-  it('leaves young deletions alone', () => {
+  it('does not collect recent deletions', () => {
     const world = collecting(10_000);
     world.repair('X');
     expect(world.isAsked('collect.raise')).to.equal(false);
   });
 
-  it('is begun by the owner of the first cell only', () => {
+  it('runs only at the owner of the first cell', () => {
     const world = group();
     world.repair('B');
     world.run(1_000);
     expect(world.keeper('B').items.get(GONE)).to.not.equal(null);
   });
 
-  it('does not say for a cell what it has that is frozen, learning, or in another epoch', () => {
+  it('answers collect.raise neither for a learning cell nor for another epoch', () => {
     const raise = {
       type: 'collect.raise' as const,
       groups: [{ slots: FIRST_SLOT, view: VIEW, floor: 5 }],
@@ -141,7 +141,7 @@ describe('Collector', () => {
     expect(world.stored('X', 0)?.raised).to.equal(0);
   });
 
-  describe('told to forget', () => {
+  describe('on collect.drop', () => {
     const drop = (world: HandmadeReplicas, floor = 5, epoch = 3): void => {
       const view = viewOf(epoch, 'X B C');
       const { collected = 0, raised = 0 } = world.stored('X', 0) ?? {};
@@ -158,21 +158,21 @@ describe('Collector', () => {
       });
     };
 
-    it('does not without having been raised to that floor', () => {
+    it('keeps the deletion if its floor was not raised first', () => {
       const world = group();
       drop(world);
       expect(world.keeper('X').items.get(GONE)).to.not.equal(null);
       expect(world.keeper('X').slot(0)?.collected).to.equal(0);
     });
 
-    it('does not in another epoch', () => {
+    it('keeps the deletion if the request names another epoch', () => {
       const world = group();
       raise(world);
       drop(world, 5, 2);
       expect(world.keeper('X').items.get(GONE)).to.not.equal(null);
     });
 
-    it('has written the floor before the deletion is gone, and keeps it over a crash', () => {
+    it('stores the floor before it removes the deletion, and keeps the floor over a restart', () => {
       const world = group();
       raise(world);
       const keptBefore = world.kept.length;
@@ -185,7 +185,7 @@ describe('Collector', () => {
       expect(world.keeper('X').slot(0)?.collected).to.equal(5);
     });
 
-    it('never takes a forgotten key for one that was not there', () => {
+    it('afterwards refuses a delayed older write of the collected key', () => {
       const world = group();
       raise(world);
       drop(world);
@@ -199,7 +199,7 @@ describe('Collector', () => {
       expect(world.keeper('X').items.get(GONE)).to.equal(null);
     });
 
-    it('keeps a deletion that has come since it said what it had', () => {
+    it('keeps a deletion that arrived after it reported its digest', () => {
       const world = group();
       raise(world);
       const agreed = `${world.keeper('X').items.digest(0)} 0 5`;

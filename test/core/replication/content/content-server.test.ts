@@ -56,7 +56,7 @@ function pull(view: View, digest: string | null = '', slots: [number, number][] 
 }
 
 describe('ContentServer', () => {
-  it('answers a read with version and value, in its epoch, as its own replicas', () => {
+  it('answers a read with version, value, epoch and only the replicas that it holds', () => {
     const own = world({ cells: { 0: 'holding' } }, { items: [itemOf(KEY, 4)] });
     const said = own.ask('X', read(VIEW, [0, 1, 2]));
     expect(said).to.deep.include({
@@ -71,13 +71,13 @@ describe('ContentServer', () => {
     expect(bare).to.deep.include({ version: versionOf(4), value: null, hasValue: true });
   });
 
-  it('tells the counter that an absent key has all the same', () => {
+  it('answers a read of an absent key with the floor', () => {
     const said = world({ cells: { 0: 'holding' }, collected: 5, raised: 9 }).ask('X', read());
     expect(said).to.deep.include({ version: null, floor: 9, value: null, hasValue: false });
   });
 
   for (const state of ['learning', 'lost'] as const) {
-    it(`says nothing of the data of a cell that is ${state}`, () => {
+    it(`refuses reads and writes as busy in a cell that is ${state}`, () => {
       const own = world({ cells: { 0: state } }, { items: [itemOf(KEY, 4)] });
       expect(own.ask('X', read(), 'replica.no').reason).to.equal('busy');
       expect(own.ask('X', write(itemOf(OTHER, 4)), 'replica.no').reason).to.equal('busy');
@@ -87,7 +87,7 @@ describe('ContentServer', () => {
     });
   }
 
-  it('neither reads nor writes in a cell that is frozen, and gives copies of it', () => {
+  it('refuses reads and writes in a frozen cell, but serves copies of it', () => {
     const own = world({ cells: { 0: 'holding' }, ...FROZEN }, { items: [itemOf(KEY, 4)] });
     expect(own.ask('X', read(), 'replica.no').reason).to.equal('busy');
     expect(own.ask('X', write(itemOf(KEY, 5)), 'replica.no').reason).to.equal('busy');
@@ -95,12 +95,12 @@ describe('ContentServer', () => {
     expect(own.ask('X', pull(VIEW)).holders).to.have.length(1);
   });
 
-  it('answers for no cell that is another’s', () => {
+  it('refuses a read for cells of other owners', () => {
     const own = world();
     expect(own.ask('X', read(VIEW, [1, 2]), 'replica.no').reason).to.equal('busy');
   });
 
-  it('answers in no epoch that is over, and says which there is', () => {
+  it('refuses requests of an older epoch, and returns the current view', () => {
     const own = world();
     for (const question of [read(viewOf(2, 'X B C')), write(itemOf(KEY, 1), viewOf(2, 'X B C'))]) {
       const said = own.ask('X', question, 'replica.no');
@@ -110,7 +110,7 @@ describe('ContentServer', () => {
     expect(own.keeper('X').items.get(KEY)).to.equal(null);
   });
 
-  it('catches up with a newer epoch before it answers in it', () => {
+  it('adopts the newer view of a request before it answers', () => {
     const own = world({ cells: { 0: 'holding' } }, { items: [itemOf(KEY, 4)] });
     const said = own.ask('X', read(NEXT));
     expect(said.epoch).to.equal(4);
@@ -120,14 +120,14 @@ describe('ContentServer', () => {
     expect(refused.reason, 'where it owns nothing').to.equal('busy');
   });
 
-  it('answers nothing in another network’s views', () => {
+  it('refuses reads and copies for a view of another lineage', () => {
     const own = world();
     const elsewhere = { ...viewOf(9, 'X B C'), lineage: { foundedAtMs: 7, id: 'Z' as PeerId } };
     expect(own.ask('X', read(elsewhere), 'replica.no').reason).to.equal('otherLineage');
     expect(own.ask('X', pull(elsewhere)).holders).to.deep.equal([]);
   });
 
-  it('has a write durable, strictly, when it says so', () => {
+  it('stores an acknowledged write with strict durability', () => {
     const own = world();
     const item = itemOf(KEY, 1);
     own.ask('X', write(item));
@@ -139,7 +139,7 @@ describe('ContentServer', () => {
     expect(own.ask('X', read()).version).to.deep.equal(versionOf(2));
   });
 
-  it('never lets an older item replace a newer one, and confirms it all the same', () => {
+  it('acknowledges an older item without replacing the newer one', () => {
     const own = world({ cells: { 0: 'holding' } }, { items: [itemOf(KEY, 4)] });
     own.ask('X', write(itemOf(KEY, 3)));
     expect(own.keeper('X').items.version(KEY)).to.deep.equal(versionOf(4));
@@ -150,7 +150,7 @@ describe('ContentServer', () => {
     expect(own.keeper('X').items.version(KEY)).to.deep.equal(versionOf(4, 'x'));
   });
 
-  it('takes no copy of what may have been deleted and forgotten, nor says that it has it', () => {
+  it('refuses a write of an absent key at or below the floor', () => {
     for (const floors of [{ collected: 5 }, { raised: 5 }]) {
       const own = world({ cells: { 0: 'holding' }, ...floors });
       const low = own.ask('X', write(itemOf(KEY, 5)), 'replica.no');
@@ -160,8 +160,8 @@ describe('ContentServer', () => {
     }
   });
 
-  describe('asked for copies', () => {
-    it('has left the asker’s former epoch before it gives any', () => {
+  describe('on a request for a copy', () => {
+    it('durably adopts the newer epoch of the requester, and refuses requests of the old one', () => {
       const own = world({ cells: { 0: 'holding' } }, { items: [itemOf(KEY, 4)] });
       const said = own.ask('X', pull(NEXT));
       expect(said.holders).to.deep.equal([{ slots: [[0, 0]], epoch: 4, replicas: [0] }]);
@@ -174,13 +174,13 @@ describe('ContentServer', () => {
       expect(own.ask('X', { ...vote, groups }, 'view.prepareOk').groups).to.deep.equal([]);
     });
 
-    it('gives none as a cell that is learning', () => {
+    it('serves no copy from a learning cell', () => {
       const own = world({ cells: { 0: 'learning' } }, { items: [itemOf(KEY, 4)] });
       const said = own.ask('X', pull(VIEW));
       expect(said).to.deep.include({ holders: [], same: [], different: [] });
     });
 
-    it('gives what it holds as its own, and what it keeps for others as of the epoch before', () => {
+    it('labels held cells with the current epoch, and retained cells with the previous one', () => {
       const parts = {
         cells: { 0: 'holding' },
         retained: { epoch: 2, replicas: [1] },
@@ -193,7 +193,7 @@ describe('ContentServer', () => {
       ]);
     });
 
-    it('says what is the same in a word, and lists the versions of what is not', () => {
+    it('sends items to an empty requester, versions for another digest, and nothing for an equal one', () => {
       const own = world({ cells: { 0: 'holding' } }, { items: [itemOf(KEY, 4), itemOf(OTHER, 1)] });
       const whole = own.ask('X', pull(VIEW));
       expect(whole.different[0]?.items.map(({ key }) => key)).to.have.members([KEY, OTHER]);
@@ -205,13 +205,13 @@ describe('ContentServer', () => {
       expect(same).to.deep.include({ same: [[0, 0]], different: [] });
     });
 
-    it('names the newer view to an asker that has not heard of it', () => {
+    it('returns the newer view to an outdated requester', () => {
       const said = world().ask('X', pull(viewOf(2, 'X B C')));
       expect(said.newer).to.deep.equal([{ slots: [[0, 0]], view: VIEW }]);
       expect(said).to.deep.include({ holders: [], different: [] });
     });
 
-    it('takes no notice of slots and groups that there are not', () => {
+    it('ignores slots that do not exist, and views of another degree', () => {
       const own = world();
       const far = own.ask('X', pull(VIEW, '', [[4, 6]]));
       expect(far).to.deep.include({ newer: [], holders: [], same: [], different: [] });
@@ -221,7 +221,7 @@ describe('ContentServer', () => {
       expect(own.count('view.strangeSlot')).to.equal(4);
     });
 
-    it('tells as many open transactions as fit, with the ranges and earlier versions that they have', () => {
+    it('counts ranges and earlier versions when it limits the size of the pending transactions', () => {
       const bound = 'x'.repeat(900);
       const ranges = Array.from({ length: 100 }, (_, i) => {
         return { from: `${i}${bound}`, to: `${i}${bound}y`, content: 'of rows' };
@@ -254,7 +254,7 @@ describe('ContentServer', () => {
       }
     });
 
-    it('gives items by their keys, as many as fit, and says how far it got', () => {
+    it('returns fetched items up to the portion size, and the number of keys that it has handled', () => {
       const own = new HandmadeReplicas({ config: { portionBytes: 100 } }).add('X', {
         slots: [slotRecord(0, VIEW, { cells: { 0: 'holding' } })],
         items: [itemOf(KEY, 4), itemOf(OTHER, 1)],
@@ -267,7 +267,7 @@ describe('ContentServer', () => {
     });
   });
 
-  it('says nothing to reads of another degree, nor of cells that there are not', () => {
+  it('ignores a read of another degree, and an inspection of a cell that does not exist', () => {
     const own = world();
     expect(own.answers('X', read(viewOf(9, 'X B C D')))).to.equal(false);
     expect(own.answers('X', { type: 'replica.inspect', cell: 12, key: KEY })).to.equal(false);
@@ -276,7 +276,7 @@ describe('ContentServer', () => {
     expect(own.epoch('X', 0)).to.equal(3);
   });
 
-  it('takes no notice of answers that nobody asked for', () => {
+  it('counts unsolicited answers and unknown timers', () => {
     const own = world();
     own.throwAt('X', { type: 'replica.writeOk', slot: 0, epoch: 3, replicas: [0] });
     own.throwAt('X', { type: 'view.chosenOk' });

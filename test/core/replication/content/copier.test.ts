@@ -40,7 +40,7 @@ function pulled(parts: Partial<ReplicaPullOk['different'][number]>): ReplicaPull
 }
 
 describe('Copier', () => {
-  it('takes what is newer at the source, and leaves what is older there', () => {
+  it('fetches only the items that are newer at the source', () => {
     const world = asking();
     const question = world.take('B', 'replica.pull');
     expect(question.payload.digests[0]).to.match(/^1\./);
@@ -82,7 +82,7 @@ describe('Copier', () => {
     expect(source.ask('B', payload)).to.deep.include({ same: [] });
   });
 
-  it('goes on behind the last key of a portion, until there is no next', () => {
+  it('pulls the next portion after the last key, until the slot is complete', () => {
     const world = asking();
     world.take('B', 'replica.pull').answer(pulled({ items: [itemOf(K1, 3)], next: K1 }));
     const more = world.take('B', 'replica.pull');
@@ -92,7 +92,7 @@ describe('Copier', () => {
     expect(world.keeper('X').items.size).to.equal(3);
   });
 
-  it('goes on with the keys that a source did not get to', () => {
+  it('fetches again the keys that the source did not handle', () => {
     const world = asking({}, { config: { portionItemsMax: 2 } });
     const versions = [K0, K1, K2].map(key => ({ key, version: versionOf(9) }));
     world.take('B', 'replica.pull').answer(pulled({ versions }));
@@ -106,7 +106,7 @@ describe('Copier', () => {
     expect(world.questions).to.deep.equal([]);
   });
 
-  it('takes no value that arrives when its key was deleted, and that forgotten', () => {
+  it('drops a fetched value whose deletion was collected meanwhile', () => {
     const world = asking();
     const versions = [{ key: K1, version: versionOf(5) }];
     world.take('B', 'replica.pull').answer(pulled({ versions }));
@@ -120,7 +120,7 @@ describe('Copier', () => {
     expect(world.keeper('X').items.get(K1)).to.equal(null);
   });
 
-  it('forgets deletions that the source has forgotten, and nothing else', () => {
+  it('removes only the deletions that the source has collected', () => {
     const world = firstOwner(
       VIEW,
       [itemOf(K0, 5, 'w', true), itemOf(K1, 3), itemOf(K2, 6, 'w', true)],
@@ -137,7 +137,7 @@ describe('Copier', () => {
     expect(world.stored('X', 0)).to.deep.include({ collected: 5, raised: 5 });
   });
 
-  it('compares with all portions of the source before it forgets anything', () => {
+  it('removes no key before it has seen all portions of the source', () => {
     const world = firstOwner(VIEW, [itemOf(K1, 3), itemOf(K2, 3)], { raised: 5 });
     world.repair('X');
     const of = (key: string) => ({ versions: [{ key, version: versionOf(3) }], collected: 5 });
@@ -147,7 +147,7 @@ describe('Copier', () => {
     expect(world.keeper('X').items.size).to.equal(2);
   });
 
-  it('brings nothing of a slot that is let go meanwhile, nor what was deleted there', () => {
+  it('stores neither items nor floors of a slot that was dropped during the copy', () => {
     const world = asking();
     const versions = [K0, K1].map((key, i) => ({ key, version: versionOf(i + 2) }));
     world.take('B', 'replica.pull').answer(pulled({ versions, collected: 7, raised: 7 }));
@@ -161,14 +161,14 @@ describe('Copier', () => {
     expect(world.questions).to.deep.equal([]);
   });
 
-  it('takes no key back that was deleted and forgotten here', () => {
+  it('does not restore an absent key at or below its own floor', () => {
     const world = asking({ collected: 5, raised: 5 });
     world.take('B', 'replica.pull').answer(pulled({ items: [itemOf(K1, 5), itemOf(K2, 6)] }));
     expect(world.keeper('X').items.get(K1)).to.equal(null);
     expect(world.keeper('X').items.version(K2)).to.deep.equal(versionOf(6));
   });
 
-  it('takes nothing that is not of the slot asked about, and counts it', () => {
+  it('rejects and counts a portion with an item of another slot', () => {
     const world = asking();
     const elsewhere = itemOf(world.keyIn(1), 9);
     world.take('B', 'replica.pull').answer(pulled({ items: [elsewhere, itemOf(K1, 9)] }));
@@ -177,7 +177,7 @@ describe('Copier', () => {
     expect(world.questions).to.deep.equal([]);
   });
 
-  it('takes no items that it did not ask for', () => {
+  it('ignores items that it did not fetch', () => {
     const world = asking();
     const versions = [{ key: K1, version: versionOf(9) }];
     world.take('B', 'replica.pull').answer(pulled({ versions }));
@@ -186,7 +186,7 @@ describe('Copier', () => {
     expect(world.keeper('X').items.get(K2)).to.equal(null);
   });
 
-  it('ends with an answer that brings it nowhere, rather than asking for ever', () => {
+  it('ends the round on an answer that makes no progress', () => {
     const world = asking();
     world.take('B', 'replica.pull').answer({ ...pulled({}), different: [] });
     expect(world.count('replica.strangeAnswer')).to.equal(1);
@@ -195,7 +195,7 @@ describe('Copier', () => {
     expect(world.take('B', 'replica.pull').payload.groups, 'the next round').to.have.length(1);
   });
 
-  it('ends when the source is silent, and the next round begins anew', () => {
+  it('ends the round when the source does not answer, and starts again in the next one', () => {
     const world = asking();
     world.take('B', 'replica.pull').answer(null);
     world.repair('X');
@@ -207,7 +207,7 @@ describe('Copier', () => {
     expect(world.takeAll('B', 'replica.pull')).to.have.length(1);
   });
 
-  it('hears of a newer view from its source, and goes over to it', () => {
+  it('adopts a newer view from its source, unless the degree differs', () => {
     const world = asking();
     const view = viewOf(4, 'X B D', [1, 1, 4]);
     const newer = [{ slots: FIRST_SLOT, view }];

@@ -13,17 +13,17 @@ function found(records: readonly Row[], damaged: readonly Lost[] = []) {
 
 const WHOLE = { damagedKeys: [], damagedSlots: [], isAllDamaged: false };
 
-describe('what is damaged in a store', () => {
+describe('the damage found in a store', () => {
   const record = slotRecord(3, viewOf(3, 'X B C'), { cells: { 0: 'holding' } });
   const cells = recordsOf([record]).map(({ table, key, value }) => ({ table, key, value }));
 
-  it('is nothing where all records are as they were written', () => {
+  it('is empty if all records are intact', () => {
     const item = itemOf('k', 1);
     const replicas = found([...cells, { table: 'items', key: 'k', value: item }]);
     expect(replicas).to.deep.include({ items: [item], slots: [record], ...WHOLE });
   });
 
-  it('is the key, or the slots of the block, that the store or the record itself does not stand for', () => {
+  it('names the key of an unreadable item, and the slots of an unreadable block', () => {
     const slots = Array.from({ length: 64 }, (_, i) => 64 + i);
     const byStore = found(
       [],
@@ -42,7 +42,7 @@ describe('what is damaged in a store', () => {
     }
   });
 
-  it('may be anything when its key is lost, or the list of what was lost before', () => {
+  it('covers everything if the key of a record, or the list of earlier damage, is unreadable', () => {
     const cases: Lost[] = [
       { table: 'items', key: null },
       { table: 'cells', key: null },
@@ -58,7 +58,7 @@ describe('what is damaged in a store', () => {
     expect(found([], [{ table: 'meta', key: 'place' }]).isAllDamaged).to.equal(false);
   });
 
-  it('is what was lost before, as long as no own view has made up for it', () => {
+  it('includes the slots in the stored list of earlier damage', () => {
     const row = {
       table: 'meta',
       key: FORGOTTEN_KEY,
@@ -70,7 +70,7 @@ describe('what is damaged in a store', () => {
     expect(found([row]).damagedSlots).to.deep.equal([2, 3, 9]);
   });
 
-  it('is known at the start after next, though all records have been replaced by then', () => {
+  it('is remembered over a restart, although the damaged record was overwritten', () => {
     const world = new HandmadeReplicas().add('X', { damaged: [{ table: 'cells', key: '0' }] });
     const view = viewOf(3, 'X B C');
     const groups = [{ slots: FIRST_SLOT, view, before: view }];

@@ -6,11 +6,11 @@ import { HandmadeReplicas, itemOf, slotRecord, viewOf } from '../handmade-replic
  * Where deletions are forgotten a key that is not there is one that was deleted: that is true only for
  * who has all the rest. Goal: no live key is ever taken for a deleted one.
  */
-describe('keys beside forgotten deletions', function () {
+describe('live keys in a slot with collected deletions', function () {
   this.timeout(60_000);
 
   for (const degree of [3, 4, 5]) {
-    it(`live on while tabs come and go, with ${degree} replicas`, () => {
+    it(`survive while tabs join and leave, with ${degree} replicas`, () => {
       const replicas = { deletedMs: 2_000, repairMs: 1_000 };
       const sim = growSpread(degree, { seed: degree, degree, slotCount: 8, config: { replicas } });
       const [first] = sim.members;
@@ -45,7 +45,7 @@ describe('keys beside forgotten deletions', function () {
   const empty = new HandmadeReplicas();
   const [K0, K1] = [0, 1].map(i => empty.keyIn(0, i)) as [string, string];
 
-  it('are learned although one answer on the way is lost', () => {
+  it('reach a new owner although one fetch is lost', () => {
     const world = new HandmadeReplicas();
     const view = viewOf(7, 'D B C', [7, 1, 1]);
     let lostCount = 0;
@@ -66,7 +66,7 @@ describe('keys beside forgotten deletions', function () {
     expect(world.keeper('D').items.version(K1)?.counter).to.equal(3);
   });
 
-  it('are learned although their former owner lets them go in the middle of it', () => {
+  it('reach a new owner although the former owner drops them during the copy', () => {
     const world = new HandmadeReplicas();
     const keys = Array.from({ length: 6 }, (_, i) => world.keyIn(0, i));
     const items = keys.map((key, i) => itemOf(key, i === 0 ? 9 : 3));
@@ -100,7 +100,7 @@ describe('keys beside forgotten deletions', function () {
     for (const key of keys) expect(world.keeper('D').items.get(key), key).not.to.equal(null);
   });
 
-  it('are learned again by a cell whose record of them is damaged', () => {
+  it('are copied again by a cell whose record of them is damaged', () => {
     const world = new HandmadeReplicas();
     ['A', 'B', 'C'].forEach((name, replica) => {
       const slots = [slotRecord(0, VIEW, { cells: { [replica]: 'holding' }, ...FLOOR })];

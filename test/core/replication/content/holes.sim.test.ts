@@ -73,8 +73,8 @@ function get(world: HandmadeReplicas, name: Name): string | null {
   return result.value && new TextDecoder().decode(result.value);
 }
 
-describe('holes of earlier systems', () => {
-  it('H1: responsibility moves while a write is under way: all its votes are of one epoch', () => {
+describe('known failure cases of replica groups', () => {
+  it('H1: a write during a change of owners counts votes of one epoch only', () => {
     const world = group();
     const voters = new Map<string, Set<Name>>();
     cut(world, 'A', 'D'); // A locks the key, B and C never hear of it.
@@ -133,7 +133,7 @@ describe('holes of earlier systems', () => {
     expect(world.keeper('D').items.get(KEY)).to.not.equal(null);
   });
 
-  it('H3: two peers that take themselves for one replica: only the one that the view names counts', () => {
+  it('H3: of two peers that claim one replica, only the owner in the current view counts', () => {
     const world = group();
     cut(world, 'C');
     replaceC(world);
@@ -148,7 +148,7 @@ describe('holes of earlier systems', () => {
     expect(world.cells('C', 0)).to.equal('---');
   });
 
-  it('H4: a partition’s smaller side cannot make a group of its own, whatever its ring says', () => {
+  it('H4: the minority side of a network partition cannot form its own view', () => {
     const world = group();
     world.add('E');
     cut(world, 'C', 'E');
@@ -162,7 +162,7 @@ describe('holes of earlier systems', () => {
     expect(world.events.some(({ event }) => event.type === 'replica.waiting')).to.equal(true);
   });
 
-  it('H5: a replica that was replaced while it was away finds out before it can do harm', () => {
+  it('H5: a replaced owner that restarts reads the current value, and drops its cell', () => {
     const world = group();
     expect(put(world, 'A', 'old')?.type).to.equal('written');
     world.crash('C');
@@ -175,7 +175,7 @@ describe('holes of earlier systems', () => {
     expect(world.cells('C', 0)).to.equal('---');
   });
 
-  it('H6: what a cell has promised or confirmed outlives it: in its store, or in the recovery quorum', () => {
+  it('H6: a cell keeps its promise over a restart, and does not vote if its record is damaged', () => {
     const world = group();
     const ballot = ballotOf(9, 'D');
     const groups = [{ slots: FIRST_SLOT, view: VIEW }];
@@ -193,7 +193,7 @@ describe('holes of earlier systems', () => {
     expect(world.epoch('A', 0)).to.be.above(3);
   });
 
-  it('H8: two that propose at once after a false suspicion: each epoch has one view', () => {
+  it('H8: concurrent proposers after a false suspicion choose one view for each epoch', () => {
     for (const nth of [3, 4, 5]) {
       const world = group();
       const chosen = new Map<number, string>();
@@ -218,7 +218,7 @@ describe('holes of earlier systems', () => {
     }
   });
 
-  it('H15: a client with a group of long ago is told, and gets through', () => {
+  it('H15: a reader with an outdated view learns the current one, and succeeds', () => {
     const world = group();
     expect(put(world, 'A', 'value')?.type).to.equal('written');
     replaceC(world);
@@ -231,7 +231,7 @@ describe('holes of earlier systems', () => {
     expect(world.epoch('client', 0)).to.equal(4);
   });
 
-  it('H16: an answer that comes twice, or to a question asked twice, counts once', () => {
+  it('H16: repeated answers count once, and a repeated write is stored once', () => {
     const world = group();
     world.crash('B');
     world.crash('C');
@@ -247,7 +247,7 @@ describe('holes of earlier systems', () => {
     expect(world.keeper('A').items.size).to.equal(1);
   });
 
-  it('H17: a key that is deleted, forgotten and made again goes on counting', () => {
+  it('H17: a key that is deleted, collected and written again gets a higher counter', () => {
     const world = group();
     expect(put(world, 'A', 'first')?.type).to.equal('written');
     const deleted = put(world, 'B', null);
@@ -274,7 +274,7 @@ describe('holes of earlier systems', () => {
     expect(get(world, 'A')).to.equal('again');
   });
 
-  it('H19: where one peer owns several cells, cells are counted, and too few of them are none', () => {
+  it('H19: a majority counts cells, not peers, when one peer owns several cells', () => {
     const view = viewOf(3, 'A A B');
     const world = new HandmadeReplicas();
     const cells = { 0: 'holding', 1: 'holding' } as const;
@@ -290,7 +290,7 @@ describe('holes of earlier systems', () => {
     expect(get(world, 'B')).to.equal('two of three');
   });
 
-  it('H20: all owners vanish, and come back one by one with what they had', () => {
+  it('H20: data is available again once a majority of the crashed owners has restarted', () => {
     const world = group();
     expect(put(world, 'A', 'kept')?.type).to.equal('written');
     for (const name of ['A', 'B', 'C']) world.crash(name);
@@ -305,7 +305,7 @@ describe('holes of earlier systems', () => {
     expect(get(world, 'A')).to.equal('more');
   });
 
-  it('H21: a peer that was asleep in the middle of a change has no say in what came after', () => {
+  it('H21: an owner that was cut off with an accepted proposal adopts the view chosen without it', () => {
     const world = group();
     const proposal = { owners: ['A', 'B', 'E'] as PeerId[], since: [1, 1, 4] };
     const groups = [{ slots: FIRST_SLOT, view: VIEW, proposal }];
@@ -324,7 +324,7 @@ describe('holes of earlier systems', () => {
     expect(get(world, 'C')).to.equal('meanwhile');
   });
 
-  it('H23: an owner that is replaced before it has the data has passed nothing on, and nothing is lost', () => {
+  it('H23: an owner that is replaced before it has the data serves no copy, and no data is lost', () => {
     const world = group();
     expect(put(world, 'A', 'value')?.type).to.equal('written');
     world.isLost = (from, _, { type }) => from === 'D' && type === 'replica.pull';
@@ -344,7 +344,7 @@ describe('holes of earlier systems', () => {
     expect(get(world, 'E')).to.equal('value');
   });
 
-  it('H24: observers of a key do not push each other out, and an owner without room says so', () => {
+  it('H24: an owner at its stream limit refuses further observers, which still get every change', () => {
     const world = group();
     const [roomCount, key] = [OBSERVE_CONFIG.streamCountMax, KEY];
     for (let i = 0; i < roomCount; i++) {
@@ -376,7 +376,7 @@ describe('holes of earlier systems', () => {
     }
   });
 
-  it('H25: whatever is thrown at it, a peer keeps what it holds, and its own terms', () => {
+  it('H25: messages of another lineage or degree change neither the views nor the data of a peer', () => {
     const world = group();
     expect(put(world, 'A', 'value')?.type).to.equal('written');
     const before = JSON.stringify([...world.keeper('A').slots()]);
@@ -409,7 +409,7 @@ describe('holes of earlier systems', () => {
     expect(world.count('view.strangeSlot')).to.be.above(0);
   });
 
-  it('promises nothing in the name of a run that is over: its disk takes nothing any more', () => {
+  it('a superseded run can neither write to its store nor acknowledge a write', () => {
     const store = new SimulatedStore();
     const sent: PeerMessage[] = [];
     const due: (() => void)[] = [];

@@ -53,7 +53,7 @@ describe('versions', () => {
 });
 
 describe('ItemTable', () => {
-  it('holds the newest of each key, whatever the order, and then has the same digest', () => {
+  it('keeps the newest version of each key, with the same digest for any order of puts', () => {
     fc.assert(
       fc.property(fc.array(item), fc.nat(), (items, turn) => {
         const at = items.length === 0 ? 0 : turn % items.length;
@@ -73,7 +73,7 @@ describe('ItemTable', () => {
     );
   });
 
-  it('has another digest when one version differs', () => {
+  it('has a different digest when one version differs', () => {
     const one: Item = {
       key: 'k',
       version: { counter: 1, writer: 'a' as PeerId, incarnation: 1 },
@@ -87,7 +87,7 @@ describe('ItemTable', () => {
     expect(digestOf(tableOf([]))).to.not.equal(base);
   });
 
-  it('knows each slot by itself: what is in it, how many, and its oldest deletions', () => {
+  it('tracks the items, the count and the old deletions of each slot', () => {
     fc.assert(
       fc.property(fc.array(item), items => {
         const table = new ItemTable(placement);
@@ -108,7 +108,7 @@ describe('ItemTable', () => {
     );
   });
 
-  it('counts bytes of what it removes off again', () => {
+  it('subtracts the bytes of removed items', () => {
     fc.assert(
       fc.property(fc.array(item), items => {
         const table = tableOf(items);
@@ -119,7 +119,7 @@ describe('ItemTable', () => {
     );
   });
 
-  it('reads no record that no peer of ours wrote', () => {
+  it('parses a malformed record to null', () => {
     for (const odd of [null, 1, {}, { key: 'k' }, { key: '', version: null, value: null }]) {
       expect(parseItem(odd)).to.equal(null);
     }

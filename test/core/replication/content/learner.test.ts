@@ -55,7 +55,7 @@ function answerPulls(world: HandmadeReplicas, say: (peer: Name) => ReplicaAnswer
 }
 
 describe('Learner', () => {
-  it('asks the former owner first, and holds when two of three replicas’ data is here', () => {
+  it('asks the former owner first, and becomes active with copies of two of three replicas', () => {
     const world = learning();
     expect(world.cells('X', 0)).to.equal('--l');
     give(world, 'C', same({ epoch: 3, replicas: [2] }));
@@ -65,7 +65,7 @@ describe('Learner', () => {
     expect(world.stored('X', 0)?.cells).to.deep.equal([{ replica: 2, state: 'holding' }]);
   });
 
-  it('has what the sources have before it answers anything', () => {
+  it('refuses reads until the copy is complete, and then serves the copied version', () => {
     const world = learning();
     const read = { type: 'replica.read' as const, key: KEY, view: VIEW, replicas: [2] };
     const pulled = same({ epoch: 3, replicas: [2] });
@@ -81,7 +81,7 @@ describe('Learner', () => {
     expect(said.version).to.deep.equal(versionOf(7));
   });
 
-  it('counts no source that falls silent before it has given what it listed', () => {
+  it('does not count a source that stops answering before its items are fetched', () => {
     const world = learning();
     const versions = [{ key: KEY, version: versionOf(7) }];
     const different = [{ slot: 0, collected: 0, raised: 0, items: [], versions, next: null }];
@@ -95,7 +95,7 @@ describe('Learner', () => {
     expect(world.cells('X', 0)).to.equal('--a');
   });
 
-  it('counts replicas, not sources: one peer may have several, and say so twice', () => {
+  it('counts a replica once, even if its source reports it for two epochs', () => {
     const world = learning();
     give(world, 'C', null);
     give(world, 'A', same({ epoch: 4, replicas: [0] }, { epoch: 3, replicas: [0] }));
@@ -104,14 +104,14 @@ describe('Learner', () => {
     expect(world.cells('X', 0)).to.equal('--a');
   });
 
-  it('counts no copy of an epoch before the last', () => {
+  it('does not count a copy that is older than the previous epoch', () => {
     const world = learning();
     give(world, 'C', same({ epoch: 2, replicas: [2] }));
     give(world, 'A', same({ epoch: 4, replicas: [0] }));
     expect(world.cells('X', 0)).to.equal('--l');
   });
 
-  it('asks again whoever had nothing to give, round after round', () => {
+  it('retries sources that did not answer in the next round', () => {
     const world = learning();
     for (const peer of ['C', 'A', 'B']) {
       give(world, peer, null);
@@ -123,7 +123,7 @@ describe('Learner', () => {
     expect(world.cells('X', 0)).to.equal('--a');
   });
 
-  it('begins anew in a newer epoch, with what an answer of the old one says left out', () => {
+  it('starts again in a newer epoch, and ignores a late answer of the old one', () => {
     const world = learning();
     give(world, 'C', same({ epoch: 3, replicas: [2] }));
     const late = world.take('A', 'replica.pull');
@@ -136,7 +136,7 @@ describe('Learner', () => {
     expect(world.cells('X', 0)).to.equal('--l');
   });
 
-  it('counts a source as what it was from the first answer about a slot to the last', () => {
+  it('counts only the replicas that a source has reported in all portions of a slot', () => {
     const world = learning();
     const [first, second] = [KEY, world.keyIn(0, 1)].sort() as [string, string];
     const answer = (replicas: number[], key: string, next: string | null): ReplicaAnswer => {
@@ -151,7 +151,7 @@ describe('Learner', () => {
     expect(world.cells('X', 0)).to.equal('--l');
   });
 
-  it('counts what its peer itself held until the epoch before', () => {
+  it('counts a replica that its own peer retains from the previous epoch', () => {
     const record = slotRecord(0, viewOf(4, 'A X C', [1, 4, 1]), {
       cells: { 1: 'learning' },
       before: viewOf(3, 'X B C'),
@@ -199,7 +199,7 @@ describe('Learner', () => {
       return world;
     }
 
-    it('keeps in its store that the cells are to be filled anew', () => {
+    it('remembers over a restart that the cell must be copied again', () => {
       const world = damaged();
       expect(world.cells('X', 0)).to.equal('l----');
       world.restart('X'); // Before anything else has happened; and the store has the item by now.
@@ -230,7 +230,7 @@ describe('Learner', () => {
     });
   });
 
-  it('tells those who keep the data that it is here', () => {
+  it('sends view.active to the former owner when the copy is complete', () => {
     const world = learning();
     give(world, 'C', same({ epoch: 3, replicas: [2] }));
     give(world, 'A', same({ epoch: 4, replicas: [0] }));

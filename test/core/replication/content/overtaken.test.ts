@@ -37,8 +37,8 @@ const keyOf = (slot: number, index = 0): string =>
   new HandmadeReplicas({ degree: 4, slotCount: SLOTS.length }).keyIn(slot, index);
 
 /** What was true when it was said, and is not any more when it arrives. */
-describe('replicas, overtaken by what happens meanwhile', () => {
-  it('keep a new key, and no deleted one, when deletions are forgotten in the middle of a copy', () => {
+describe('replicas whose messages are outdated on arrival', () => {
+  it('keep a new key, and no deleted one, when deletions are collected during a copy', () => {
     const config = { portionItemsMax: 8 };
     const world = new HandmadeReplicas({ degree: 4, slotCount: SLOTS.length, config });
     const view = viewOf(1, 'X X X X');
@@ -72,7 +72,7 @@ describe('replicas, overtaken by what happens meanwhile', () => {
     expect(valueAt(world, 'L', doomed)).to.equal(null);
   });
 
-  it('do not bring a deleted key back with an owner that slept, whose floor is as high', () => {
+  it('do not restore a deleted key from a returning owner that has the same floor', () => {
     const [x, y, z] = [0, 1, 2].map(i => keyOf(0, i)) as [string, string, string];
     const names = ['P', 'B', 'C', 'D'];
     const world = group(names, [itemOf(x, 3), itemOf(z, 1), itemOf(y, 50, 'w', true)]);
@@ -107,7 +107,7 @@ describe('replicas, overtaken by what happens meanwhile', () => {
     for (const name of ['P', 'B', 'C']) expect(valueAt(world, name, x), name).to.equal(null);
   });
 
-  it('do not keep a deleted key that a source forgets while it tells what it has', () => {
+  it('do not keep a deleted key whose deletion the source collects during the copy', () => {
     const config = { portionItemsMax: 8 };
     const world = new HandmadeReplicas({ degree: 4, slotCount: SLOTS.length, config });
     const keys = Array.from({ length: 60 }, (_, i) => world.keyIn(0, i)).sort();
@@ -136,8 +136,8 @@ describe('replicas, overtaken by what happens meanwhile', () => {
   });
 
   for (const isRestarted of [false, true]) {
-    const when = isRestarted ? ', though who had it begins anew' : '';
-    it(`tell observers of a version that most have yet to apply when the next one is there${when}`, () => {
+    const when = isRestarted ? ', and the owner that applied it restarts' : '';
+    it(`report a version to observers although the next one overtakes its decision${when}`, () => {
       const x = keyOf(0);
       const world = group(['A', 'K', 'C'], [itemOf(x, 5)]);
       for (const name of ['O', 'M', 'N']) world.add(name);

@@ -34,7 +34,7 @@ describe('a partition in the table of items', () => {
     fc.record({ type: fc.constant('read' as const), from: element, to: element }),
   );
 
-  it('is in order and counted, whatever comes and goes', () => {
+  it('keeps its ranges sorted and its size right under random puts and removals', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), steps => {
         const table = new ItemTable(new Placement({ degree: 4, slotCount: 8 }));
@@ -76,7 +76,7 @@ describe('a partition in the table of items', () => {
     );
   });
 
-  it('has the same content for the same versions of what is there, and no other', () => {
+  it('has equal content digests exactly if its live rows have equal versions', () => {
     const contentOf = (...items: Item[]): string => {
       const table = new ItemTable(new Placement({ degree: 4, slotCount: 8 }));
       for (const one of items) table.put(one);

@@ -48,7 +48,7 @@ function compareBytes(a: string, b: string): number {
 }
 
 describe('sort keys', () => {
-  it('are stored in the order of their bytes, and read as they were', () => {
+  it('are ordered by their UTF-8 bytes, and decode unchanged', () => {
     fc.assert(
       fc.property(text, text, (a, b) => {
         const order = Math.sign(compareBytes(a, b));
@@ -61,7 +61,7 @@ describe('sort keys', () => {
     );
   });
 
-  it('have bounds just behind them, and behind all that begin alike', () => {
+  it('have tight upper bounds for a single key and for a prefix', () => {
     fc.assert(
       fc.property(text, text, (prefix, other) => {
         expect(compareTexts(next(prefix), prefix)).to.be.above(0);
@@ -83,7 +83,7 @@ describe('sort keys', () => {
 describe('keys of partitions', () => {
   const names = ['a', 'a/', '/', 'a/b', '+a', 'x'.repeat(32), 'x'.repeat(33), 'ü'.repeat(512)];
 
-  it('tell the partition of an item, whatever its name and sort key are', () => {
+  it('identify the partition of an item, for any name and sort key', () => {
     const keys = new Set<string>();
     for (const name of names) {
       const partition = partitionKey(name);
@@ -105,7 +105,7 @@ describe('keys of partitions', () => {
     expect(keys.size).to.equal(5 * names.length);
   });
 
-  it('are none of sets of the same names', () => {
+  it('differ from the keys of sets with the same name', () => {
     for (const name of names) {
       expect(partitionKey(name)).not.to.equal(setKey(name));
       expect(isElement(partitionKey(name))).to.equal(false);
@@ -114,7 +114,7 @@ describe('keys of partitions', () => {
     expect(isElement('tags')).to.equal(false);
   });
 
-  it('are told to applications by name and sort key', () => {
+  it('are shown to applications with name and sort key', () => {
     const key = partitionKey('room/7') + toElement('18:00/ann');
     expect(toldKey(key)).to.equal('\0tabring/partition/room/7/18:00/ann');
     expect(toldKey('room')).to.equal('room');

@@ -26,7 +26,7 @@ function readRanges() {
 }
 
 describe('the ranges that a transaction reads', () => {
-  it('are no more than its commit can carry, though one query returns many', async () => {
+  it('are limited to the number that a commit can carry, even if one query serves them all', async () => {
     const { ranges, queries } = readRanges();
     const writes = new Map<string, Uint8Array | null>();
     const results: string[] = [];

@@ -76,7 +76,7 @@ function read(rounds: readonly (readonly Told[])[], query: Partial<RangeQuery> =
 }
 
 describe('PartitionReader', () => {
-  it('takes the value of the highest version, and no other', () => {
+  it('returns the value of the highest version, and asks again if that value was omitted', () => {
     const old = { elements: [['a', 1, 'old']] } as const;
     const both = read([[old, { elements: [['a', 2, 'new']] }]]);
     expect(both.rows).to.deep.equal([['a', 'new']]);
@@ -89,7 +89,7 @@ describe('PartitionReader', () => {
     expect(asked).to.have.length(2);
   });
 
-  it('has a replica that is behind put right, also where a row was deleted', () => {
+  it('repairs a replica that has missed a deletion', () => {
     const { rows, repaired } = read([
       [
         {
@@ -110,7 +110,7 @@ describe('PartitionReader', () => {
     expect(repaired.map(({ key, value }) => [key, value])).to.deep.equal([[`${PARTITION}a`, null]]);
   });
 
-  it('knows a snapshot by equal versions that nobody is writing', () => {
+  it('reports a snapshot only if all replicas agree and no write is in progress', () => {
     const rows = { elements: [['a', 1, 'x']] } as const;
     const isSnapshot = (...told: Told[]): boolean => read([told]).isSnapshot;
     expect(isSnapshot(rows, rows)).to.equal(true);
@@ -120,7 +120,7 @@ describe('PartitionReader', () => {
     expect(isSnapshot(rows, { ...rows, collected: 3 }), 'that is forgotten').to.equal(false);
   });
 
-  it('goes on behind what all have told, in either direction', () => {
+  it('continues after the last row that all replicas have covered, in either direction', () => {
     const first = {
       elements: [
         ['a', 1, 'x'],

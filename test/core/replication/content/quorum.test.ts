@@ -45,7 +45,7 @@ function text(value: Uint8Array | null | undefined): string | null {
 }
 
 describe('Quorums', () => {
-  it('end with a majority of the cells, each from its owner', () => {
+  it('complete when the owners of a majority of the cells have answered', () => {
     const world = client();
     const call = world.get('X', KEY);
     world.take('A', 'replica.read').answer(has(4, [0]));
@@ -54,7 +54,7 @@ describe('Quorums', () => {
     expect(call.result).to.deep.include({ type: 'value', version: versionOf(4) });
   });
 
-  it('count no cell on the word of a peer that does not own it', () => {
+  it('do not count a cell that the answering peer does not own', () => {
     const world = client();
     const call = world.get('X', KEY);
     world.take('A', 'replica.read').answer(has(4, [0, 1, 2]));
@@ -88,7 +88,7 @@ describe('Quorums', () => {
     expect(world.isAsked('replica.write')).to.equal(true);
   });
 
-  it('begin to count anew in a newer epoch', () => {
+  it('restart their count in a newer epoch', () => {
     const world = client();
     const call = world.get('X', KEY);
     const late = world.take('C', 'replica.read');
@@ -105,7 +105,7 @@ describe('Quorums', () => {
     expect(call.result).to.deep.include({ version: versionOf(5) });
   });
 
-  it('count no answer of another epoch than the one asked in', () => {
+  it('do not count an answer of another epoch', () => {
     const world = client();
     const call = world.get('X', KEY);
     world.take('A', 'replica.read').answer(has(4, [0]));
@@ -113,7 +113,7 @@ describe('Quorums', () => {
     expect(call.result).to.equal(null);
   });
 
-  it('ask again whoever could not answer, and end with what there is in time', () => {
+  it('retry a busy owner, and fail with noMajority at the deadline', () => {
     const world = client();
     const call = world.get('X', KEY, 1_000);
     world.take('A', 'replica.read').answer(has(4, [0]));
@@ -124,7 +124,7 @@ describe('Quorums', () => {
     expect(world.isAsked('replica.read')).to.equal(false);
   });
 
-  it('go on looking for a newer view while owners are silent: those who name others may come late', () => {
+  it('keep looking for a newer view while owners do not answer', () => {
     const world = client();
     const call = world.get('X', KEY, 20_000);
     const tell = (view: View): void => {
@@ -140,7 +140,7 @@ describe('Quorums', () => {
     expect(call.result).to.deep.include({ type: 'value', version: versionOf(4) });
   });
 
-  it('take no view of another degree, nor one of an epoch before', () => {
+  it('ignore a view of another degree or of an older epoch', () => {
     const world = client();
     const call = world.get('X', KEY);
     world.take('A', 'replica.read').answer(no('moved', viewOf(9, 'A B C D')));
@@ -149,7 +149,7 @@ describe('Quorums', () => {
     expect(call.result).to.equal(null);
   });
 
-  it('look for the view of a slot that nothing is known of', () => {
+  it('look up the view of an unknown slot', () => {
     const world = new HandmadeReplicas().add('X');
     const call = world.get('X', KEY);
     const asked = world.take(null, 'view.ask');
@@ -170,7 +170,7 @@ describe('Quorums', () => {
 
 describe('RegisterClient', () => {
   describe('reading', () => {
-    it('says what it has read at once, and has whoever is behind put right meanwhile', () => {
+    it('returns the newest version at once, and repairs outdated replicas in the background', () => {
       const world = client();
       const call = world.get('X', KEY);
       world.take('A', 'replica.read').answer(has(4, [0]));
@@ -182,7 +182,7 @@ describe('RegisterClient', () => {
       }
     });
 
-    it('brings nothing to replicas that are alike', () => {
+    it('sends no repair if the replicas agree', () => {
       const world = client();
       world.get('X', KEY);
       world.take('A', 'replica.read').answer(has(4, [0]));
@@ -191,7 +191,7 @@ describe('RegisterClient', () => {
       expect(world.isAsked('replica.write')).to.equal(false);
     });
 
-    it('gives who reads a key without a value the highest floor below which deletions are forgotten', () => {
+    it('returns the highest floor as the base of an absent key', () => {
       const world = client();
       const call = world.get('X', KEY);
       world.take('A', 'replica.read').answer(has(null, [0], { floor: 7 }));
@@ -199,7 +199,7 @@ describe('RegisterClient', () => {
       expect(call.result).to.deep.equal({ type: 'value', value: null, version: null, base: 9 });
     });
 
-    it('checks counters without values, and says whether there is one', () => {
+    it('checks a counter without fetching the value, and reports whether the key is absent', () => {
       const world = client();
       const found: unknown[] = [];
       for (const counter of [4, null]) {
@@ -217,7 +217,7 @@ describe('RegisterClient', () => {
       ]);
     });
 
-    it('fetches the value of the newest version from whoever has it', () => {
+    it('asks again for the value if no answer has included the newest one', () => {
       const world = client();
       const call = world.get('X', KEY);
       const [first, second] = ['A', 'B'].map(peer => world.take(peer, 'replica.read'));
@@ -234,7 +234,7 @@ describe('RegisterClient', () => {
       expect(call.result?.type === 'value' && text(call.result.value)).to.equal('4 of w');
     });
 
-    it('takes a deletion for a version like any other', () => {
+    it('returns a newer deletion over an older value, and repairs with it', () => {
       const world = client();
       const call = world.get('X', KEY);
       world.take('A', 'replica.read').answer(has(5, [0], { value: null, hasValue: false }));
@@ -250,7 +250,7 @@ describe('RegisterClient', () => {
       );
     });
 
-    it('reads locally what is here, and asks nobody', () => {
+    it('serves a local read from the own replica, or else from the first owner that answers', () => {
       const record = slotRecord(0, viewOf(3, 'X B C'), { cells: { 0: 'holding' } });
       const world = new HandmadeReplicas().add('X', { slots: [record], items: [itemOf(KEY, 2)] });
       const call = world.getLocal('X', KEY);
@@ -263,7 +263,7 @@ describe('RegisterClient', () => {
     });
   });
 
-  it('says what each replica has, and null for those that are silent', () => {
+  it('reports the version of each replica, and null for replicas that do not answer', () => {
     const world = client();
     const call = world.inspect('X', KEY);
     const [first, second] = ['A', 'B'].map(owner => world.take(owner, 'replica.inspect'));
@@ -297,7 +297,7 @@ describe('OwnerPost', () => {
     return world;
   }
 
-  it('looks an owner up that is not met where its cell is, and asks it there', () => {
+  it('looks up an owner that is not at the position of its cell, and asks it again', () => {
     const world = lookingFor();
     world.gone.add('A');
     let lostCount = 0;
@@ -308,7 +308,7 @@ describe('OwnerPost', () => {
     expect(call.result?.type).to.equal('value');
   });
 
-  it('asks an owner that there is a link to once, and is patient', () => {
+  it('sends a request to a linked owner only once', () => {
     const world = lookingFor();
     let askedCount = 0;
     world.isLost = (_, to, { type }) => {
@@ -321,7 +321,7 @@ describe('OwnerPost', () => {
     expect(call.result?.type).to.equal('noMajority');
   });
 
-  it('gives an owner up that is nowhere', () => {
+  it('gives up on owners that cannot be found', () => {
     const world = client();
     for (const peer of ['A', 'B', 'C']) world.gone.add(peer);
     const call = world.get('X', KEY, 2_000);

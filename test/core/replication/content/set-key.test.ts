@@ -9,7 +9,7 @@ import { contentOf, elementKey, setKey } from '../../../../src/core/replication/
 const ELEMENT = encodeElement('x');
 
 describe('keys of sets', () => {
-  it('tell the set of an element, whatever the name of the set is', () => {
+  it('identify the set of an element, for any name of the set', () => {
     for (const name of ['a', 'a/', '/', 'a/b', '=a', '~a', 'ü'.repeat(512), '😀'.repeat(256)]) {
       const set = setKey(name);
       const key = elementKey(set, ELEMENT);
@@ -23,7 +23,7 @@ describe('keys of sets', () => {
     expect(partitionOf('a/b')).to.equal(null);
   });
 
-  it('keep sets apart whose names begin alike', () => {
+  it('differ for sets whose names share a prefix', () => {
     const long = 'a'.repeat(1_000);
     const names = ['a', 'a/', 'a/b', `${long}b`, `${long}c`, '', `a/${'0'.repeat(32)}`];
     const sets = names.map(setKey);
@@ -34,7 +34,7 @@ describe('keys of sets', () => {
     }
   });
 
-  it('put all elements of a set into one slot, at the places of the set', () => {
+  it('put all elements into the slot and the replica positions of their set', () => {
     const placement = new Placement({ degree: 4, slotCount: 1_024 });
     const set = setKey('tags');
     for (let i = 0; i < 50; i++) {
@@ -44,7 +44,7 @@ describe('keys of sets', () => {
     }
   });
 
-  it('have equal content for equal elements in any order', () => {
+  it('have equal content digests exactly for equal elements, in any order', () => {
     const keys = [1, 2, 3].map(i => elementKey(setKey('tags'), encodeElement(i)));
     const [one, two, three] = keys as [string, string, string];
     expect(contentOf([one, two, three])).to.equal(contentOf([three, one, two]));
@@ -52,7 +52,7 @@ describe('keys of sets', () => {
     expect(new Set(contents).size).to.equal(contents.length);
   });
 
-  it('are the same for values of equal content', () => {
+  it('are equal for objects that differ only in the order of their fields', () => {
     expect(encodeElement({ a: 1, b: [{ c: 2, d: 3 }] })).to.deep.equal(
       encodeElement({ b: [{ d: 3, c: 2 }], a: 1 }),
     );

@@ -39,7 +39,7 @@ const USES: Record<string, (table: ItemTable, item: Item, slot: number) => unkno
 };
 
 describe('an item table with unread items', () => {
-  it('answers like one that has decoded them all', () => {
+  it('behaves like a fully decoded table', () => {
     const anyItem = fc
       .tuple(fc.constantFrom(...KEYS), fc.integer({ min: 1, max: 3 }), fc.boolean())
       .map(fields => itemOf(...fields));
@@ -57,7 +57,7 @@ describe('an item table with unread items', () => {
     fc.assert(property, { seed: 1, numRuns: 1_000 });
   });
 
-  it('serves other slots, but never one with a record that is no item', () => {
+  it('throws for the slot of an unreadable record, and serves the other slots', () => {
     const bad = { key: 'bad', length: 9, decode: () => itemOf('another key') };
     const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
     const unread = [...keys.map(key => unreadOf(itemOf(key))), bad];

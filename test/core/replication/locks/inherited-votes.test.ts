@@ -52,27 +52,27 @@ function inherited(
   return locks.get(ID)?.votes.get(0)?.get(2);
 }
 
-describe('a cell that is made of others', () => {
+describe('a new cell that inherits votes from its sources', () => {
   const yes = { replica: 0, counter: 4 };
 
-  it('has agreed to what all of them have agreed to', () => {
+  it('votes yes if all sources have voted yes', () => {
     expect(inherited([yes, { replica: 2, counter: 3 }])).to.equal(0);
     expect(inherited([yes], { own: 4 })).to.equal(0);
     expect(inherited([], { own: 4 }), 'of its own peer’s only').to.equal(0);
   });
 
-  it('has refused what one of them has refused, or never heard of', () => {
+  it('votes no if one source has voted no, or does not know the transaction', () => {
     for (const counter of [null, undefined]) {
       expect(inherited([yes, { replica: 2, counter }])).to.equal(null);
     }
   });
 
-  it('has agreed to a blind write only where all had the same version', () => {
+  it('votes yes on a blind write only if all sources had the same version', () => {
     expect(inherited([yes, { replica: 2, counter: 4 }], { op: 'blind' })).to.equal(4);
     expect(inherited([yes, { replica: 2, counter: 3 }], { op: 'blind' })).to.equal(null);
   });
 
-  it('votes itself in its own epoch', () => {
+  it('inherits no vote for a transaction of its own epoch', () => {
     expect(inherited([yes, { replica: 2, counter: 4 }], { epoch: 4 })).to.equal(undefined);
   });
 });

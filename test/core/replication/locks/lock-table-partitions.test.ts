@@ -29,7 +29,7 @@ function planOf(...items: PlannedItem[]): Plan {
   return { by, attempt: 0, groups: [firstView(lineage, SELF, 3)], items };
 }
 
-describe('LockTable, of sets', () => {
+describe('LockTable, for sets', () => {
   let locks: LockTable;
   let counter = 0;
   const lock = (...items: PlannedItem[]): Part => {
@@ -44,13 +44,13 @@ describe('LockTable, of sets', () => {
     locks = new LockTable(new Placement({ degree: 3, slotCount: 16 }));
   });
 
-  it('lets writers of different elements be', () => {
+  it('lets writers of different elements lock concurrently', () => {
     lock(write(ONE));
     expect(locks.rivals(TWO, false, stranger)).to.deep.equal([]);
     expect(locks.rivals(ONE, false, stranger)).to.have.length(1);
   });
 
-  it('has who reads the set, and who writes an element, exclude each other', () => {
+  it('makes a reader of the set and a writer of an element exclude each other', () => {
     const writer = lock(write(ONE));
     lock(write(OTHER));
     expect(locks.rivals(SET, true, stranger)).to.deep.equal([writer]);
@@ -64,7 +64,7 @@ describe('LockTable, of sets', () => {
     expect(locks.rivals(TWO, false, reader.id), 'its own lock').to.deep.equal([]);
   });
 
-  it('wakes who waits for the set when an element is free, and the other way round', () => {
+  it('wakes waiters for the set when an element is released, and the reverse', () => {
     const woken: string[] = [];
     const wait = (key: string): void => {
       const again = (): void => void woken.push(key);
@@ -81,7 +81,7 @@ describe('LockTable, of sets', () => {
   });
 });
 
-describe('LockTable, of ranges', () => {
+describe('LockTable, for ranges', () => {
   const ROOM = partitionKey('room');
   const reading = (...ranges: (readonly [string, string])[]): PlannedItem => ({
     key: ROOM,
@@ -99,7 +99,7 @@ describe('LockTable, of ranges', () => {
     return { locks, part };
   };
 
-  it('keeps writers out of what was read, and lets all others in', () => {
+  it('blocks writers only inside the ranges that were read', () => {
     const { locks, part } = begin(reading(['b', 'd'], ['x', 'y']));
     const rivals = (element: string): Part[] => locks.rivals(ROOM + element, false, stranger);
     for (const element of ['b', 'c', 'czz', 'x']) expect(rivals(element)).to.deep.equal([part]);
@@ -107,7 +107,7 @@ describe('LockTable, of ranges', () => {
     expect(locks.rivals(ROOM, true, stranger, [{ from: null, to: null }])).to.deep.equal([]);
   });
 
-  it('keeps who reads a range out while an item in it is written, and then only', () => {
+  it('blocks a reader of a range only if an item inside it is write-locked', () => {
     const { locks, part } = begin(write(`${ROOM}c`));
     const rivals = (from: string | null, to: string | null): Part[] =>
       locks.rivals(ROOM, true, stranger, [{ from, to }]);
@@ -119,7 +119,7 @@ describe('LockTable, of ranges', () => {
 });
 
 describe('a plan', () => {
-  it('reads a set as a whole by what it holds, and does nothing else with it', () => {
+  it('allows only a read of a whole set, and a content digest only for such a read', () => {
     const isPlan = (item: PlannedItem): boolean => v.is(planSchema, planOf(item));
     expect(isPlan(READ)).to.equal(true);
     expect(isPlan(write(ONE))).to.equal(true);

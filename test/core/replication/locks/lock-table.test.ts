@@ -41,7 +41,7 @@ const read = planOf([VIEW], [{ key: K0, op: 'read' }]);
 const both = planOf([VIEW], [{ key: K0 }, { key: K1 }]);
 
 describe('LockTable', () => {
-  it('lets nobody near what is written, and no writer near what is read', () => {
+  it('makes write locks exclusive, and read locks shared', () => {
     const locks = new LockTable(placement);
     const reader = lockAll(locks, 1, read);
     expect(locks.rivals(K0, true, idOf(2))).to.deep.equal([]);
@@ -56,7 +56,7 @@ describe('LockTable', () => {
     expect(locks.isWriteLocked(K0)).to.equal(true);
   });
 
-  it('ends the locks of one transaction, and none of another', () => {
+  it('releases the locks of one transaction, and keeps those of another', () => {
     const locks = new LockTable(placement);
     const [one, two] = [lockAll(locks, 1, read), lockAll(locks, 2, read)];
     expect(locks.unlock(one, [0])).to.deep.equal([K0]);
@@ -68,7 +68,7 @@ describe('LockTable', () => {
     expect(locks.get(two.id)).to.equal(null);
   });
 
-  it('wakes readers first, and then whoever goes before others', () => {
+  it('wakes readers first, and then transactions in order of priority', () => {
     const locks = new LockTable(placement);
     const woken: string[] = [];
     const wait = (name: string, attempt: number | null, counter = 1): void => {
@@ -88,7 +88,7 @@ describe('LockTable', () => {
     expect(locks.waitingCount).to.equal(0);
   });
 
-  it('has whoever waits for keys of a slot ask again when its cells have changed', () => {
+  it('wakes only the waiters of a slot whose cells have changed', () => {
     const locks = new LockTable(placement);
     const woken: string[] = [];
     for (const key of [K0, K1]) {
@@ -98,7 +98,7 @@ describe('LockTable', () => {
     expect(woken).to.deep.equal([K1]);
   });
 
-  it('has no room for more than some thousands to wait', () => {
+  it('admits at most 4,096 waiters', () => {
     const locks = new LockTable(placement);
     const wait = (i: number): boolean =>
       locks.wait(`k${i % 7}`, { by: null, name: `${i}`, again: () => {} });
@@ -109,7 +109,7 @@ describe('LockTable', () => {
     expect(wait(4_096)).to.equal(true);
   });
 
-  it('gives a new owner of a slot the locks in it, with what is to be written there', () => {
+  it('passes the locks and values of a slot to a new owner, without the votes', () => {
     const former = new LockTable(placement);
     const { id } = lockAll(former, 1, both);
     const [pending] = former.pendingIn(0);
@@ -127,7 +127,7 @@ describe('LockTable', () => {
     expect(owner.get(id)?.votes.size, 'that is no vote of its own').to.equal(0);
   });
 
-  it('gives it what the cells of a home have promised and accepted, and the highest stands', () => {
+  it('passes the Paxos state of a home to a new owner, which keeps the highest ballots', () => {
     const former = new LockTable(placement);
     const part = former.open(idOf(1), both, 0);
     const ends = [1, 2, 3].map(counter => ({
@@ -148,14 +148,14 @@ describe('LockTable', () => {
     expect([own.promised, own.accepted]).to.deep.equal([ballotOf(4, 'B'), ends[2]]);
   });
 
-  it('takes nothing for a slot that is of another', () => {
+  it('adopts only the locks that belong to the given slot', () => {
     const owner = new LockTable(placement);
     const of = { id: idOf(1), plan: both, locked: [0, 1, 7], values: [] };
     owner.adopt(1, of, 0);
     expect([...(owner.get(of.id)?.locked ?? [])]).to.deep.equal([1]);
   });
 
-  it('locks nothing for a transaction whose end it knows, and has what that wrote instead', () => {
+  it('adopts no lock of a decided transaction, and returns its committed items instead', () => {
     const locks = new LockTable(placement);
     const part = lockAll(locks, 1, both);
     const [pending] = locks.pendingIn(0);
@@ -169,7 +169,7 @@ describe('LockTable', () => {
     expect(locks.adopt(0, pending!, 0)).to.deep.equal([]);
   });
 
-  it('is the same again after a crash: locks, votes and values', () => {
+  it('restores locks, votes and values from its stored records', () => {
     const locks = new LockTable(placement);
     const part = lockAll(locks, 1, both);
     const [{ changes, durability }] = flushed(locks) as [ReturnType<typeof flushed>[number]];
@@ -193,10 +193,10 @@ describe('LockTable', () => {
   });
 });
 
-describe('transactions that want the same', () => {
+describe('conflicting transactions', () => {
   const of = (counter: number, attempt = 0) => ({ id: idOf(counter), plan: { ...write, attempt } });
 
-  it('go in one order, the same for all, and whoever has tried more often goes first', () => {
+  it('have a total order of priority, by number of attempts and then not by age', () => {
     const all = Array.from({ length: 30 }, (_, i) => of(i + 1, i % 3));
     const sorted = [...all].sort(comparePriorities);
     for (const [i, a] of sorted.entries()) {

@@ -3,7 +3,7 @@ import type { StorePartition } from '../../../../src/services/collections/suppor
 import { untilWhole, World } from '../../../support/world.ts';
 
 describe('an observation of a range that catches up', () => {
-  it('reports all earlier commits once, whichever owner it no longer hears', () => {
+  it('reports all earlier commits once, although the messages of any one owner are lost', () => {
     const world = new World({ degree: 3, slotCount: 1 });
     const { sim } = world;
     return sim.drive(async () => {

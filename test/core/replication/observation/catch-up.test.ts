@@ -34,7 +34,7 @@ describe('observations that catch up together (simulated)', () => {
       expect(await catchUp()).to.deep.equal(Array(4).fill('replica.readMany'));
     }));
 
-  it('read no large range if its only difference is a report that is under way', () =>
+  it('do not read a large range that differs only by a notification in flight', () =>
     withRings({ count: 5, network: NETWORK, hasCodec: true }, async (rings, sim) => {
       const ring = rings[4]!;
       await Promise.all(
@@ -57,7 +57,7 @@ describe('observations that catch up together (simulated)', () => {
     ['this release', undefined],
     ['56a692f7, which ignores the comparisons', olderCores('56a692f7', host => host.number < 5)],
   ] as const) {
-    it(`report a commit that their teller withholds, with owners of ${owners}`, () => {
+    it(`report a commit whose notification is lost, with owners of ${owners}`, () => {
       let isWithheld = false;
       const options = { count: 5, network: NETWORK, hasCodec: true, ...(coreOf && { coreOf }) };
       return withRings(

@@ -16,7 +16,7 @@ describe('the first report of an observed range (simulated)', () => {
       expect(count, 'a request for each portion and other owner').to.be.within(4, 12);
     }));
 
-  it('is not asked of an owner whose tab was killed', () => {
+  it('is not requested from an owner whose tab was killed', () => {
     const asked = new Set<unknown>();
     // Tabs of one browser are separate owners only in spread placement.
     const options = { count: 4, degree: 3, isOneBrowser: true, join: SPREAD };

@@ -25,7 +25,7 @@ function inWords(told: readonly PartitionCommit[]): string[] {
 }
 
 describe('CommitGroups', () => {
-  it('tells what was committed together at once, however late a part of it comes', () => {
+  it('reports the items of a commit together, when the last one has arrived', () => {
     const groups = new CommitGroups();
     groups.expect([item('a', 1), item('b', 4)], 0);
     expect(groups.onItem(item('b', 4))).to.deep.equal([]);
@@ -34,7 +34,7 @@ describe('CommitGroups', () => {
     expect(groups.dueMs).to.equal(Infinity);
   });
 
-  it('tells a commit once, however often it is expected', () => {
+  it('reports a commit once, even if it is announced twice', () => {
     const groups = new CommitGroups();
     groups.expect([item('a', 1), item('b', 4)], 0);
     groups.onItem(item('a', 1));
@@ -43,7 +43,7 @@ describe('CommitGroups', () => {
     expect(groups.dueMs).to.equal(Infinity);
   });
 
-  it('says that a commit is torn of which a part was overtaken, or comes from elsewhere', () => {
+  it('marks a commit as torn if an item was overwritten, or was not announced', () => {
     const groups = new CommitGroups();
     groups.expect([item('a', 1), item('b', 4)], 0);
     groups.onItem(item('b', 4));
@@ -51,7 +51,7 @@ describe('CommitGroups', () => {
     expect(inWords(groups.onItem(item('d', 1)))).to.deep.equal(['d1 torn']);
   });
 
-  it('waits for no part for longer than three seconds', () => {
+  it('reports an incomplete commit as torn after three seconds', () => {
     const groups = new CommitGroups();
     groups.expect([item('a', 1), item('b', 4)], 100);
     groups.onItem(item('b', 4));

@@ -115,7 +115,7 @@ describe('observing many keys (simulated)', function () {
     expect(meter.gapCount).to.equal(0);
   });
 
-  it('grows with the keys, and not faster', () => {
+  it('costs a number of messages that grows about linearly with the keys', () => {
     const [few, many] = [KEY_COUNT, 4 * KEY_COUNT].map(keyCount => {
       const { meter, write } = observers(12, keyCount);
       const { count, toldCount } = meter.during(3_000, write);

@@ -48,7 +48,7 @@ const afterVersion = (counter: number | null, hasValue = true): ObservedAfter =>
 };
 
 describe('ObservedKey', () => {
-  it('tells each version once, in order, whoever brings it', () => {
+  it('reports each version once and in order, despite duplicates', () => {
     const { told } = new Tale().open(5).change(5).change(6).change(7).change(6).change(8);
     expect(told).to.deep.equal(['5', '6', '7', '8']);
   });
@@ -62,7 +62,7 @@ describe('ObservedKey', () => {
     expect(tale.key.hole).to.equal(null);
   });
 
-  it('speaks of a gap where nobody has what is missing, and only there', () => {
+  it('reports a gap only where the search for missing versions has failed', () => {
     const tale = new Tale().open(5).change(9).change(7);
     tale.key.onSearched({ key: 'key', after: 5, before: 9 });
     tale.change(10).change(12);
@@ -70,14 +70,14 @@ describe('ObservedKey', () => {
     expect(tale.key.hole).to.deep.equal({ key: 'key', after: 10, before: 12 });
   });
 
-  it('waits with no more than so many versions', () => {
+  it('reports a gap when too many versions wait behind a missing one', () => {
     const tale = new Tale().open(5);
     for (let counter = 7; counter <= 100; counter++) tale.change(counter);
     expect(tale.told.slice(0, 3)).to.deep.equal(['5', '7 after a gap', '8']);
     expect(tale.told.at(-1)).to.equal('100');
   });
 
-  it('knows that nothing is missing when a key is created above forgotten deletions', () => {
+  it('reports no gap when a key is created just above the floor of collected deletions', () => {
     const { told } = new Tale()
       .open(null, 7)
       .change(8)
@@ -86,25 +86,25 @@ describe('ObservedKey', () => {
     expect(told).to.deep.equal(['8', '9-', '31']);
   });
 
-  it('takes no word of what was forgotten for a proof while the key has a value here', () => {
+  it('does not let the floor explain missing versions while the key has a value', () => {
     const tale = new Tale().open(5).change(31, { floor: 30 });
     expect(tale.told).to.deep.equal(['5']);
     expect(tale.key.hole).to.deep.equal({ key: 'key', after: 5, before: 31 });
   });
 
-  it('tells of a deletion that is forgotten, and not of one that an owner has yet to undo', () => {
+  it('reports a collected deletion only if the floor is above the known version', () => {
     const tale = new Tale().open(5).absent(5);
     expect(tale.told, 'the owner has not heard of the key yet').to.deep.equal(['5']);
     tale.absent(9).change(10);
     expect(tale.told).to.deep.equal(['5', '6- after a gap', '10']);
   });
 
-  it('speaks of a gap when a key that is not there may have come and gone', () => {
+  it('reports a gap when an absent key may have been created and deleted meanwhile', () => {
     const { told } = new Tale().open(null, 3).absent(3).absent(5).change(6);
     expect(told).to.deep.equal(['6 after a gap']);
   });
 
-  it('goes on where another run of the peer had come', () => {
+  it('resumes from the version of an earlier run, and reports a gap if it may have missed one', () => {
     const resumed = (after: ObservedAfter, found: Parameters<Tale['open']>[0], base = 0) =>
       new Tale(after).open(found, base).change(20, { floor: 19 }).told;
     expect(resumed(afterVersion(19), 19)).to.deep.equal(['20']);

@@ -77,7 +77,7 @@ class HandmadeRange {
 }
 
 describe('ObservedRange', () => {
-  it('tells first what was read, and then what was told meanwhile', () => {
+  it('reports the initial read first, and then the commits that arrived during it', () => {
     const world = new HandmadeRange();
     world.begin();
     world.commit([['a', 1]]);
@@ -96,7 +96,7 @@ describe('ObservedRange', () => {
     expect(empty.told, 'nothing is there').to.deep.equal(['']);
   });
 
-  it('reads again what was not one moment, and says so if it never is', () => {
+  it('repeats a read that was no snapshot, and reports a gap if none succeeds', () => {
     const world = new HandmadeRange();
     world.begin();
     world.answer([['a', 1]], false);
@@ -108,7 +108,7 @@ describe('ObservedRange', () => {
     expect(busy.told).to.deep.equal(['a11?']);
   });
 
-  it('knows gaps by the counters, but for rows that may have been forgotten', () => {
+  it('detects gaps by the counters, and allows for the floor of collected deletions', () => {
     const world = new HandmadeRange();
     world.begin();
     world.answer([['a', 1]]);
@@ -126,7 +126,7 @@ describe('ObservedRange', () => {
     expect(world.told).to.deep.equal(['a1', 'a3?', 'b8', '-a4', 'a5? c8?']);
   });
 
-  it('goes on where another run of the peer was: only what is new is told, and what is gone', () => {
+  it('resumes from the rows of an earlier run, and reports only changes and deletions', () => {
     const before = new HandmadeRange();
     before.begin();
     before.answer([
@@ -154,7 +154,7 @@ describe('ObservedRange', () => {
     expect(same.told).to.deep.equal([]);
   });
 
-  it('remembers the last thousand deletions, here and in another run, and every other row', () => {
+  it('remembers all live rows and the last 1,000 deletions, also across runs', () => {
     const world = new HandmadeRange();
     world.begin();
     world.answer([['kept', 1]]);
@@ -173,7 +173,7 @@ describe('ObservedRange', () => {
     expect([...next.rows.keys()]).to.have.members(['kept', ...rest, 'more', 'last']);
   });
 
-  it('notices that what it is told is late, but gives what is under way its time', () => {
+  it('reports late notifications only after two comparisons in a row differ', () => {
     const world = new HandmadeRange();
     world.begin();
     world.answer([['a', 1]]);

@@ -3,7 +3,7 @@ import { Simulation } from '../../../../src/simulation/index.ts';
 
 describe('a guest that observes a key with one owner', () => {
   for (const isCrash of [false, true]) {
-    it(`hears of the first write after that owner ${isCrash ? 'crashed' : 'reloaded'}`, async () => {
+    it(`is notified of the first write after that owner ${isCrash ? 'crashed' : 'reloaded'}`, async () => {
       const sim = new Simulation({ seed: 1, slotCount: 16 });
       await sim.drive(async () => {
         const owner = await sim.join({ network: 'test', role: 'member' });

@@ -49,7 +49,7 @@ function hear(own: HandmadeReplicas, unknown: number[] = []): string[] {
 }
 
 describe('ObserveServer', () => {
-  it('tells what happens at once in one message', () => {
+  it('batches simultaneous changes into one message', () => {
     const own = world();
     own.ask('X', subscribe([1, 2]), 'observe.subscribeOk');
     expect(hear(own)).to.deep.equal(['1:4', '2:4']);
@@ -57,7 +57,7 @@ describe('ObserveServer', () => {
     expect(hear(own)).to.deep.equal(['1:5', '2:5', '1:6', '2:6']);
   });
 
-  it('says late how far a key has come that another owner tells of, and not what it is', () => {
+  it('as a deputy, reports only the counter that a key has reached, after a delay', () => {
     const own = world();
     const { groups, ...rest } = subscribe([1]);
     const watches = groups[0]!.watches.map(watch => ({ ...watch, isDeputy: true as const }));
@@ -75,7 +75,7 @@ describe('ObserveServer', () => {
     expect(hear(own)).to.deep.equal(['1 reached 6']);
   });
 
-  it('sends an observer elsewhere when there is no room, or another owner', () => {
+  it('answers moved above its watch limit, and for a key that it does not own', () => {
     const own = world();
     const { observed } = own.keeper('X');
     let token: number | null = null;
@@ -93,7 +93,7 @@ describe('ObserveServer', () => {
     expect(hear(own)).to.deep.equal(['10002 moved']);
   });
 
-  it('sends observers to the new owner when it is replaced', () => {
+  it('reports moved to its observers when it is replaced as owner', () => {
     const own = world();
     own.ask('X', subscribe([1]), 'observe.subscribeOk');
     hear(own);
@@ -105,7 +105,7 @@ describe('ObserveServer', () => {
     expect(own.keeper('X').observed.watchCount).to.equal(0);
   });
 
-  it('forgets what the observer does not know, and a stream of which nothing is left', () => {
+  it('drops watches that the observer does not know, and then the empty stream', () => {
     const own = world();
     const { observed } = own.keeper('X');
     const { token } = own.ask('X', subscribe([1, 2]), 'observe.subscribeOk');
@@ -118,7 +118,7 @@ describe('ObserveServer', () => {
     expect(observed.watchCount).to.equal(0);
   });
 
-  it('tells a commit once, though its outcome comes again before the values', () => {
+  it('reports a commit once, although its outcome is repeated before the values arrive', () => {
     const own = world();
     const key = setKey('room');
     const slot = own.placement.slotOf(key);
@@ -146,7 +146,7 @@ describe('ObserveServer', () => {
     expect(hear(own)).to.deep.equal(['1 2 items']);
   });
 
-  it('says what a key had between two versions, and whether there may be more', () => {
+  it('recalls recent versions between two counters, and names keys with an undecided write', () => {
     const own = world();
     for (const counter of [5, 6, 7]) own.ask('X', write(counter));
     const recall = { type: 'observe.recall', holes: [{ key: KEY, after: 4, before: 7 }] } as const;

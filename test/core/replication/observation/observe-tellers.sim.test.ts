@@ -12,10 +12,10 @@ const SLOT_COUNT = 8;
  * Goal: an observer hears of changes soon, whatever becomes of the one owner that tells it of a key.
  * Method: owners, writers and observers crash, leave, and are cut off, one at a time.
  */
-describe('who tells an observer (simulated)', function () {
+describe('an observer whose notifying owner fails or changes (simulated)', function () {
   this.timeout(60_000);
 
-  it('misses nothing, and speaks of no gap, while owners crash, join and leave one by one', () => {
+  it('gets every change without a gap while owners crash, join and leave one by one', () => {
     const sim = growSpread(6, { seed: 1, degree: 3, slotCount: SLOT_COUNT });
     const trial = new ObserveTrial(sim, 3, KEYS);
     const observer = sim.members[0]!;
@@ -49,7 +49,7 @@ describe('who tells an observer (simulated)', function () {
   });
 
   for (const seed of [2, 11]) {
-    it(`hears soon what it has missed while others took over what it held (seed ${seed})`, () => {
+    it(`catches up soon after a network partition in which it was replaced as owner (seed ${seed})`, () => {
       const sim = growSpread(6, { seed, degree: 3, slotCount: SLOT_COUNT });
       const trial = new ObserveTrial(sim, 3, ['key']);
       const [observer, writer] = sim.members;
@@ -77,7 +77,7 @@ describe('who tells an observer (simulated)', function () {
     });
   }
 
-  it('hears of changes a second later at most when whoever tells of them is gone', () => {
+  it('gets changes from the deputy, about a second late, when the notifying owner has crashed', () => {
     // With this seed the observer would not notice the crash by itself.
     const sim = growSpread(12, { seed: 4, slotCount: SLOT_COUNT });
     const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
@@ -113,7 +113,7 @@ describe('who tells an observer (simulated)', function () {
     expect(Math.max(...delays), 'somebody was missed').to.be.within(lateMs / 2, 1.5 * lateMs);
   });
 
-  it('tells a version that one owner alone has heard of, and it stays though the writer crashes', () => {
+  it('gets a version whose decision reached only the writer, and keeps it after the writer crashes', () => {
     let isBroken = false;
     const tamper: SimulationOptions['tamper'] = (_, __, message) => {
       const isWord = message.type === 'route.forward' && message.payload.type.endsWith('.decide');
@@ -146,7 +146,7 @@ describe('who tells an observer (simulated)', function () {
     for (const log of [early, late]) expect(told(log)).to.deep.equal([['1', false]]);
   });
 
-  it('is not taken for telling of one key when it tells a former run of another', () => {
+  it('uses new watch ids after a restart, so that old notifications cannot match them', () => {
     const sim = growSpread(12, { seed: 1, slotCount: SLOT_COUNT });
     const ids: number[][] = [];
     sim.onSend.push((host, message) => {

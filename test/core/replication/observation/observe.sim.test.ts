@@ -128,7 +128,7 @@ describe('observation (simulated)', function () {
     const declare = degree === 4 ? it : long(it);
     for (const seed of seedsTo(3)) {
       declare(
-        `tells committed versions in order, and of gaps, at degree ${degree} (seed ${seed})`,
+        `reports committed versions in order and marks gaps, under faults at degree ${degree} (seed ${seed})`,
         () => {
           const { sim, trial, isHealed } = storm(seed, degree);
           expect(isHealed, 'ring and cells are whole again').to.equal(true);
@@ -147,12 +147,12 @@ describe('observation (simulated)', function () {
     }
   }
 
-  it('has had gaps to tell of', () => {
+  it('has met gaps in the tests above', () => {
     expect(gapCount, 'too mild a test').to.be.above(0);
   });
 
   for (const degree of [3, 4, 5]) {
-    it(`misses nothing while nothing fails, however many write at once (degree ${degree})`, () => {
+    it(`misses no change of concurrent writers while nothing fails (degree ${degree})`, () => {
       const sim = grow(6, { seed: degree, degree, slotCount: SLOT_COUNT });
       const trial = new ObserveTrial(sim, degree, KEYS);
       const random = sim.random.fork();
@@ -169,7 +169,7 @@ describe('observation (simulated)', function () {
     });
   }
 
-  it('tells of a gap after a long disconnection if something was missed, and only then', () => {
+  it('reports a gap after a long disconnection only for keys that have missed changes', () => {
     const sim = grow(6, { seed: 1, degree: 3, slotCount: SLOT_COUNT });
     const trial = new ObserveTrial(sim, 3, ['quiet', 'busy']);
     const [observer, writer] = sim.members;
@@ -197,7 +197,7 @@ describe('observation (simulated)', function () {
     ]);
   });
 
-  it('goes on where it was when the peer begins anew, and knows whether something was missed', () => {
+  it('resumes after a restart, and reports a gap only for keys that have missed changes', () => {
     const sim = grow(6, { seed: 4, degree: 3, slotCount: SLOT_COUNT });
     const trial = new ObserveTrial(sim, 3, ['quiet', 'busy']);
     const [observer, writer] = sim.members;
@@ -222,7 +222,7 @@ describe('observation (simulated)', function () {
     ]);
   });
 
-  it('tells of a deletion that was collected while nobody told of it', () => {
+  it('reports a deletion that was collected while the observer was down', () => {
     const config = { replicas: { deletedMs: 2_000, repairMs: 1_000 } };
     const sim = grow(5, { seed: 2, degree: 3, slotCount: SLOT_COUNT, config });
     const trial = new ObserveTrial(sim, 3, ['key']);
@@ -249,7 +249,7 @@ describe('observation (simulated)', function () {
     expect(get(sim, writer!, 'key')).to.equal('again');
   });
 
-  it('tells of a gap when a key came, went and was forgotten while nobody told of it', () => {
+  it('reports a gap when a key was created, deleted and collected while the observer was away', () => {
     const config = { replicas: { deletedMs: 2_000, repairMs: 1_000 } };
     const sim = grow(6, { seed: 1, degree: 3, slotCount: SLOT_COUNT, config });
     const trial = new ObserveTrial(sim, 3, ['key']);
@@ -279,7 +279,7 @@ describe('observation (simulated)', function () {
     }
   });
 
-  it('tells of every key, however much their values are together', () => {
+  it('reports every key without a gap, although the values total 10 MB', () => {
     const sim = grow(2, { seed: 1, slotCount: SLOT_COUNT, hasCodec: false });
     const [observer, writer] = sim.members;
     const keys = Array.from({ length: 10 }, (_, i) => `key ${i}`);
@@ -304,7 +304,7 @@ describe('observation (simulated)', function () {
     return [];
   };
 
-  it('is found out when an owner leaves changes out', () => {
+  it('fails the checker when an owner omits changes', () => {
     const faults = tampered([1, 2], () => {
       let count = 0;
       return (_, __, message) => {
@@ -322,7 +322,7 @@ describe('observation (simulated)', function () {
     expect(faults.join('\n')).to.include('not told');
   });
 
-  it('is found out when an owner tells what is not committed', () => {
+  it('fails the checker when an owner reports an uncommitted version', () => {
     const faults = tampered([1, 2], () => (_, __, message) => {
       if (message.type !== 'route.forward' || message.payload.type !== 'observe.changes') {
         return message;

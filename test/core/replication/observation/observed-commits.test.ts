@@ -70,7 +70,7 @@ function countIterationSteps(work: () => void): number {
 describe('ObservedCommits', () => {
   const both = { counter: 7, itemCount: 2 };
 
-  it('tells changes of one commit together, whichever comes first', () => {
+  it('reports the changes of one commit together, when the last one has arrived', () => {
     const { told, change } = observe('a', 'b');
     change('a', version(1));
     change('a', version(2, both));
@@ -82,7 +82,7 @@ describe('ObservedCommits', () => {
     expect(told).to.deep.equal(['a1', 'b1', 'a2 b2', 'a3']);
   });
 
-  it('tells commits in an order that fits every key', () => {
+  it('reports commits in an order that agrees with the versions of every key', () => {
     const { told, change } = observe('a', 'b', 'c');
     const [first, second] = [1, 2].map(counter => ({ counter, itemCount: 2 }));
     change('b', version(1, first));
@@ -93,7 +93,7 @@ describe('ObservedCommits', () => {
     expect(told).to.deep.equal(['a1 b1', 'b2 c1']);
   });
 
-  it('reads keys that a commit may have written, and does not wait for those it has not', () => {
+  it('reads the keys that a commit may have written, and waits only for those that are ahead', () => {
     const { told, change, reads, pass } = observe('a', 'b', 'c');
     change('a', version(1, { counter: 7, itemCount: 3 }));
     expect(reads, 'the rest may be on its way').to.deep.equal([]);
@@ -110,7 +110,7 @@ describe('ObservedCommits', () => {
     expect(told).to.deep.equal(['a1 c4', 'c5']);
   });
 
-  it('waits for what the commit says that it has written, and no longer than it has to', () => {
+  it('waits only for keys that the commit lists, and not for one that was overwritten', () => {
     const { told, change } = observe('a', 'b', 'c');
     const items = ['a', 'b', 'elsewhere'].map(key => ({ key, counter: 5 }));
     const commit = commitOf(7, items)!;
@@ -134,7 +134,7 @@ describe('ObservedCommits', () => {
     expect(told).to.deep.equal(['b4', 'a5 b5', 'b7', 'c6']);
   });
 
-  it('reads again what could not be read', () => {
+  it('retries a read that has failed', () => {
     const { told, change, reads, pass } = observe('a', 'b');
     change('a', version(1, both));
     pass(100);
@@ -145,7 +145,7 @@ describe('ObservedCommits', () => {
     expect(told).to.deep.equal(['a1']);
   });
 
-  it('tells the parts of a commit apart, as gaps, when one does not come in time', () => {
+  it('reports the parts of a commit separately, as gaps, when one of them times out', () => {
     const { told, change, pass } = observe('a', 'b');
     change('a', version(1, both));
     change('a', version(2));
@@ -155,14 +155,14 @@ describe('ObservedCommits', () => {
     expect(told).to.deep.equal(['a1!', 'a2', 'b1!']);
   });
 
-  it('waits with no more than so many changes', () => {
+  it('stops waiting for a commit when too many changes are queued', () => {
     const { told, change } = observe('a', 'b');
     change('a', version(1, both));
     for (let counter = 2; counter <= 300; counter++) change('a', version(counter));
     expect(told).to.have.length(300);
   });
 
-  it('takes no longer for a change however many keys there are', () => {
+  it('needs a bounded number of steps for each change, even with 1,000 keys', () => {
     const keys = Array.from({ length: 1_000 }, (_, i) => `key${i}.`);
     const { told, change } = observe(...keys);
     const stepCount = countIterationSteps(() =>
@@ -175,7 +175,7 @@ describe('ObservedCommits', () => {
     expect(told.map(text => text.split(' ').length)).to.deep.equal([250, 250, 250, 250]);
   });
 
-  it('reads a key once for all commits that it may be of', () => {
+  it('reads a key once for all commits that may include it', () => {
     const { change, reads, pass } = observe('a', 'b', 'c', 'd');
     for (const [i, key] of ['a', 'b', 'c'].entries()) {
       change(key, version(1, { counter: 7 + i, itemCount: 20 }));
@@ -184,7 +184,7 @@ describe('ObservedCommits', () => {
     expect(reads.map(({ key }) => key)).to.deep.equal(['b', 'c', 'd', 'a']);
   });
 
-  it('tells nothing after its end', () => {
+  it('reports nothing after it has ended', () => {
     const { told, change, commits } = observe('a', 'b');
     change('a', version(1, both));
     commits.end();
@@ -194,7 +194,7 @@ describe('ObservedCommits', () => {
 });
 
 describe('Observations', () => {
-  it('compare nothing with versions of a network that is over', async () => {
+  it('resume without the last version after a change to another network', async () => {
     const asked: PeerOp[] = [];
     const observations = new Observations({
       reportError: error => expect.fail(String(error)),
@@ -217,7 +217,7 @@ describe('Observations', () => {
     ]);
   });
 
-  it('tell nothing more once the peer has left, not even what they had of a commit', () => {
+  it('report nothing after the peer has left, not even a partial commit', () => {
     const pauses: (() => void)[] = [];
     const told: unknown[] = [];
     const observations = new Observations({

@@ -82,7 +82,7 @@ describe('an owner during a snapshot', () => {
     assert.equal(writer.release(), true);
   });
 
-  it('captures nothing after its answer', () => {
+  it('captures no slot whose lock is released after it has answered the fence', () => {
     const { lock, fence, tick, release } = owner();
     const unlock = lock(WRITE);
     fence();
@@ -107,13 +107,13 @@ describe('an owner during a snapshot', () => {
     assert.deepEqual([frozen.release(), moved.release()], [false, false]);
   });
 
-  it('keeps no capture but the one that the release names, as after a restart', () => {
+  it('drops its capture if the release names another one, as after a restart', () => {
     const { fences, fence, release } = owner();
     fence();
     assert.deepEqual([release(7), fences.captureCount], [false, 0]);
   });
 
-  it('ignores a fence that its release has overtaken, and a fifth one', () => {
+  it('ignores a fence that arrives after its release, and a fifth concurrent fence', () => {
     const { fences, fence, release } = owner();
     release(null);
     fence();

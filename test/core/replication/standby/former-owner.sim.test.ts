@@ -3,7 +3,7 @@ import { NETWORK, until, untilWhole, World } from '../../../support/world.ts';
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 
-describe('a member that returns, hears that it was replaced, and is then cut off', () => {
+describe('a member that returns, learns that it was replaced, and is then cut off', () => {
   for (const afterMs of [0, 100, 200, 400, 800]) {
     it(`continues with all keys (${afterMs} ms later)`, () => {
       const world = new World({ network: NETWORK });

@@ -123,10 +123,10 @@ const ENDINGS = {
   },
 };
 
-describe('the member who arrived last, and stays', () => {
+describe('the last member to join, which stays', () => {
   for (const [name, { withinMs, crashShare, hasTurnover }] of Object.entries(ENDINGS)) {
     for (const seed of seedsTo(10)) {
-      it(`has a whole and recent state after the others ${name} (seed ${seed})`, () =>
+      it(`has a consistent and recent state after the other members ${name} (seed ${seed})`, () =>
         meet({ seed, count: 7, slotCount: 16, network: FAR }, async ({ world, rings, last }) => {
           const { sim } = world;
           const random = new Random(seed * 7_919);

@@ -3,7 +3,7 @@ import { until, type WorldOptions } from '../../../support/world.ts';
 import { meet, stateOf, untilCurrent } from './meeting.ts';
 
 describe('a member that has just become an owner', () => {
-  it('recovers a whole state if the others vanish while its replica has half of a transaction', () => {
+  it('recovers a consistent state if the other owners crash while its replica has half of a transaction', () => {
     let [owner, lostType] = ['', ''];
     const tamper: WorldOptions['tamper'] = (_, to, message) => {
       const isRouted = message.type === 'route.forward' || message.type === 'route.answer';
@@ -41,7 +41,7 @@ describe('a member that has just become an owner', () => {
     });
   });
 
-  it('reports the wait if the last other owner says goodbye while a cell is still empty', () => {
+  it('can continue with its data if the last other owner says goodbye while its new cells are empty', () => {
     let starved: string | null = null;
     const tamper: WorldOptions['tamper'] = (_, to, message) => {
       const type = message.type === 'route.answer' ? message.payload.type : '';

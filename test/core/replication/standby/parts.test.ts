@@ -37,7 +37,7 @@ describe('Backlog', () => {
     backlog.add(entry, { owner: PEER, nowMs }, () => true);
   }
 
-  it('takes the later reported commits that an earlier one has read or replaced, and no others', () => {
+  it('takes a commit together with exactly those later reported commits that it depends on', () => {
     const backlog = new Backlog();
     add(backlog, 1, 0, [item('a', 2)], [['b', 1]]);
     add(backlog, 2, 20, [item('d', 1), item('e', 1)]);
@@ -90,12 +90,12 @@ describe('recoveredState', () => {
     assert.deepEqual([items, floors.size], [[item(y, 1)], 2]);
   });
 
-  it('keeps owners that have forgotten the deletion of a value of the copy', () => {
+  it('keeps the state of the owners if they have collected the deletion of a value in the copy', () => {
     const owners = { items: [item(y, 1)], floors: floorsOf([0, 1], 2) };
     assert.equal(recoveredState(owners, copy, PLACEMENT), owners);
   });
 
-  it('takes a copy that has forgotten the deletion of a value of the owners', () => {
+  it('takes the copy if it has collected the deletion of a value that the owners have', () => {
     const owners = { items: copy.items, floors: floorsOf([0, 1]) };
     const later = { ...copy, items: [item(y, 1)], floors: [[0, 2] as [number, number]] };
     assert.deepEqual(recoveredState(owners, later, PLACEMENT).items, later.items);

@@ -66,7 +66,7 @@ describe('standby copies', () => {
       );
     }));
 
-  it('are deleted when the network spreads', () =>
+  it('are deleted when the network changes to spread placement', () =>
     meet({}, async meeting => {
       const { world, last } = meeting;
       await keep(meeting, 'key', 'value');
@@ -104,7 +104,7 @@ describe('standby copies', () => {
       assert.equal(await last.get('key', LOCAL), 'old');
     }));
 
-  it('do not vote in a new cell before it has what they lack', () => {
+  it('become active cells only after they have received the latest writes', () => {
     let isFed = true;
     const tamper: WorldOptions['tamper'] = (_, __, message) => {
       const type = message.type === 'route.answer' ? message.payload.type : '';
@@ -131,7 +131,7 @@ describe('standby copies', () => {
     });
   });
 
-  it('count as none if a record is damaged', () =>
+  it('count as missing if a record is damaged', () =>
     meet({}, async meeting => {
       const { world, last } = meeting;
       await keep(meeting, 'one', 'first');
@@ -145,7 +145,7 @@ describe('standby copies', () => {
       assert.deepEqual(again.missing?.copy, { ageMs: null, lackingShare: 1 });
     }));
 
-  it('spare a new owner the copy, and a former owner, too', () =>
+  it('save the transfer of values when a member becomes an owner, and when it stops being one', () =>
     meet({}, async meeting => {
       const { world, rings, last } = meeting;
       for (let i = 0; i < 20; i++) await rings[0]!.put(`key ${i}`, 'x'.repeat(1_000));
@@ -163,7 +163,7 @@ describe('standby copies', () => {
       assert.ok(copiedBytes() < 1_000, `${copiedBytes()} bytes were copied`);
     }));
 
-  it('leave the disk of a new owner, and return to it whole when the former owner is back', () =>
+  it('are removed from the disk of a new owner, and stored again when the former owner returns', () =>
     meet({}, async meeting => {
       const { world, rings, last } = meeting;
       await keep(meeting, 'key', 'the value');
@@ -185,7 +185,7 @@ describe('standby copies', () => {
       await world.until(() => !isOnDisk(world, last, 'the key'), 125_000);
     }));
 
-  it('drop a value whose deletion was forgotten while they were away', () =>
+  it('drop a value whose deletion was collected while their tab was closed', () =>
     meet({}, async meeting => {
       const { world } = meeting;
       await keep(meeting, 'key', 'deleted');
@@ -197,7 +197,7 @@ describe('standby copies', () => {
       await world.until(() => !isOnDisk(world, last, 'deleted'));
     }));
 
-  it('give way to more data than their limit, and return when it has shrunk', () =>
+  it('are dropped while the data exceeds their limit, and rebuilt when it has shrunk', () =>
     meet({ config: { replicas: { standbyBytesMax: 10_000 } } }, async meeting => {
       const { world, rings, last } = meeting;
       await rings[0]!.put('large', 'x'.repeat(20_000));
@@ -206,7 +206,7 @@ describe('standby copies', () => {
       await world.until(() => last.snapshot().standby?.isCurrent, 120_000);
     }));
 
-  it('give way on a full disk', () =>
+  it('are dropped when the disk is full', () =>
     meet({}, async meeting => {
       const { world, rings, last } = meeting;
       await keep(meeting, 'key', 'first');
@@ -219,7 +219,7 @@ describe('standby copies', () => {
 });
 
 describe('continueWithout with standby copies', () => {
-  it('reads the copy of another browser, and says beforehand how old it is', () =>
+  it('reads the copy of another browser, and reports its age beforehand', () =>
     meet({ hasCodec: true, config: { replicas: { portionBytes: 1_000 } } }, async meeting => {
       const { world, rings } = meeting;
       const keys = Array.from({ length: 30 }, (_, i) => `key ${i}`);

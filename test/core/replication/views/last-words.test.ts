@@ -60,8 +60,8 @@ const written = (world: HandmadeReplicas, name: Name): string | undefined => {
   return call.result?.type;
 };
 
-describe('LastWords', () => {
-  it('lets the one who is left go on as soon as something is wanted, and only there', () => {
+describe('last words', () => {
+  it('let the remaining owner take over a slot at once on demand, and the other slots later', () => {
     const world = worldOf('AABB');
     leave(world, 'B', ['A']);
     const call = world.get('A', world.keyIn(0));
@@ -74,7 +74,7 @@ describe('LastWords', () => {
     expect(world.epoch('A', 1), 'after some time all else follows').to.equal(4);
   });
 
-  it('gives a page that is loaded anew the time to come back: nothing moves', () => {
+  it('leave the views unchanged if their sender reloads in time', () => {
     const world = worldOf('AABB');
     leave(world, 'B', ['A']);
     world.run(2_500);
@@ -85,7 +85,7 @@ describe('LastWords', () => {
     expect(written(world, 'A')).to.equal('written');
   });
 
-  it('changes nothing for the junior if the senior vanished without a word', () => {
+  it('are required: the junior cannot take over from a senior that crashed without them', () => {
     const world = worldOf('BBAA');
     world.crash('B');
     expect(written(world, 'A')).to.equal('noMajority');
@@ -93,7 +93,7 @@ describe('LastWords', () => {
     expect(world.epoch('A', 0)).to.equal(3);
   });
 
-  it('says who is waited for, and does not wait for those who said goodbye', () => {
+  it('take their sender off the list of awaited peers, unlike a crash', () => {
     const world = worldOf('BBAA'); // B is the senior.
     expect(world.keeper('A').awaited().peers).to.deep.equal([]);
     world.crash('B');
@@ -103,7 +103,7 @@ describe('LastWords', () => {
     expect(world.keeper('A').awaited().peers).to.deep.equal([]);
   });
 
-  it('is known after a restart', () => {
+  it('stay valid over a restart of their receiver', () => {
     const world = worldOf('AABB');
     leave(world, 'B', ['A']);
     world.restart('A');
@@ -111,14 +111,14 @@ describe('LastWords', () => {
   });
 
   const useless: [string, Partial<LastWordsMessage>][] = [
-    ['to a former run of the receiver', { to: 0 }],
-    ['of a run before the one that was met', { incarnation: 0 }],
-    ['of another network', { lineage: { foundedAtMs: 9, id: 'other' as PeerId } }],
-    ['of one who knew a newer view', { epochs: [{ slots: [[0, 3]], epoch: 4 }] }],
-    ['of one who said nothing of the slot', { epochs: [{ slots: [[1, 3]], epoch: 3 }] }],
+    ['if they address an earlier run of the receiver', { to: 0 }],
+    ['if they come from an earlier run of the sender', { incarnation: 0 }],
+    ['if they come from another lineage', { lineage: { foundedAtMs: 9, id: 'other' as PeerId } }],
+    ['if their sender knew a newer view', { epochs: [{ slots: [[0, 3]], epoch: 4 }] }],
+    ['for a slot that they do not list', { epochs: [{ slots: [[1, 3]], epoch: 3 }] }],
   ];
   for (const [what, changed] of useless) {
-    it(`does not count ${what}`, () => {
+    it(`are ignored ${what}`, () => {
       const world = worldOf('AABB');
       leave(world, 'B', ['A'], changed);
       expect(written(world, 'A')).to.equal('noMajority');
@@ -126,14 +126,14 @@ describe('LastWords', () => {
     });
   }
 
-  it('is no help to who has less than meets every majority', () => {
+  it('do not help remaining owners whose cells do not intersect every majority', () => {
     const world = worldOf('ABB');
     leave(world, 'B', ['A']);
     expect(written(world, 'A')).to.equal('noMajority');
     expect(world.epoch('A', 0)).to.equal(3);
   });
 
-  it('has all of those that are left promise and accept, above what the others had promised', () => {
+  it('require all remaining owners to accept, with a ballot above the promise of their sender', () => {
     const world = worldOf('ABCC');
     world.isLost = (_, to, { type }) => to === 'B' && type === 'view.accept';
     leave(world, 'C', ['A'], { promised: ballotOf(70, 'C') });
@@ -148,7 +148,7 @@ describe('LastWords', () => {
     expect(Math.min(...counters)).to.be.above(70);
   });
 
-  it('does not end an attempt that began below what was promised', () => {
+  it('do not complete an attempt whose ballot is below the promise of their sender', () => {
     const world = worldOf('ABCC', 'BC');
     const words = wordsOf(world, ['A', 'A'], { promised: ballotOf(70, 'C') });
     world.gone.add('C');
@@ -203,15 +203,15 @@ describe('LastWords', () => {
       return world;
     }
 
-    it('ends the attempt with the votes that it has when C leaves, and needs no third round trip', () => {
+    it('let A complete its attempt when C leaves too, without a third round trip', () => {
       expect(chosen({ isFrozen: true }).cells('A', 0)).to.equal('aa--');
     });
 
-    it('does not count an early copy from a release that may still have voted', () => {
+    it('do not make A count an early copy that is not marked as frozen', () => {
       expect(chosen({}).cells('A', 0)).to.equal('al--');
     });
 
-    it('gives an early copy only of a frozen slot', () => {
+    it('make an owner serve an early copy only of a frozen slot', () => {
       const view = viewOf(3, 'A B C D');
       const accepted = { ballot: ballotOf(1, 'A'), proposal: viewOf(4, 'A A C D') };
       const cells = { 3: 'holding' } as const;
@@ -227,7 +227,7 @@ describe('LastWords', () => {
     });
   });
 
-  it('lets nobody propose who owns nothing of the slot', () => {
+  it('do not let a peer that owns no cell of the slot change its view', () => {
     const world = worldOf('BBAA'); // B is the senior.
     const view = viewOf(3, 'B B A A');
     world.add('D', { slots: SLOTS.map(slot => slotRecord(slot, view)) });
@@ -239,7 +239,7 @@ describe('LastWords', () => {
     expect(world.epoch('A', 0)).to.equal(3);
   });
 
-  it('is not said to a peer whose own may still be on disk', () => {
+  it('are not sent to a peer until its own last words are deleted from disk', () => {
     const world = worldOf('AABB');
     leave(world, 'B', ['A']);
     world.restart('B');
@@ -251,7 +251,7 @@ describe('LastWords', () => {
     expect(world.storedMeta('A', 'lastWords')).to.equal(undefined);
   });
 
-  it('goes by the next view only when that is on disk', () => {
+  it('lead to a view that is used only after it is on disk', () => {
     const world = worldOf('AABB');
     leave(world, 'B', ['A']);
     world.isLost = (_, __, { type }) => type === 'view.keep';
@@ -263,7 +263,7 @@ describe('LastWords', () => {
     expect(world.epoch('A', 0)).to.equal(4);
   });
 
-  it('names the view that was chosen before the others hear of it', () => {
+  it('name the newest view on disk, even before it is in use', () => {
     const world = worldOf('AABB');
     leave(world, 'B', ['A']);
     const call = world.get('A', world.keyIn(0));

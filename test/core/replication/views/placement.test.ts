@@ -37,7 +37,7 @@ describe('Placement', () => {
     );
   });
 
-  it('finds the cells of a range as one finds them one by one', () => {
+  it('finds the same cells for a range as a check of each cell does', () => {
     fc.assert(
       fc.property(placement, fc.nat(), fc.nat(), anyId, fc.boolean(), (own, i, j, id, isEdge) => {
         const points = edges(own);
@@ -56,7 +56,7 @@ describe('Placement', () => {
     );
   });
 
-  it('gives sorted cells back as runs that hold them and no others', () => {
+  it('compresses a set of cells into maximal runs of exactly those cells', () => {
     fc.assert(
       fc.property(placement, fc.array(fc.nat()), (own, picks) => {
         const cells = [...new Set(picks.map(pick => pick % own.cellCount))];
@@ -88,7 +88,7 @@ describe('Placement', () => {
     }
   });
 
-  it('has majorities that meet, and recovery quorums that meet every majority', () => {
+  it('has majorities that intersect, and minimal recovery quorums that intersect every majority', () => {
     for (const own of placements) {
       expect(2 * own.majority).to.be.above(own.degree);
       expect(own.majority + own.recoveryQuorum).to.be.above(own.degree);
@@ -96,7 +96,7 @@ describe('Placement', () => {
     }
   });
 
-  it('gives the whole circle to whoever is alone', () => {
+  it('gives all cells to a peer that is alone', () => {
     let draw = 0;
     const id = randomId(() => (draw += 0.3) % 1);
     for (const own of placements) {

@@ -48,7 +48,7 @@ describe('a planner that is offered the cell of an absent senior', () => {
   const URGENT = { replicas: [0], priority: 'urgent' };
   const BACKGROUND = { replicas: [2], priority: 'background' };
 
-  it('puts off its own background move until that offer expires', () => {
+  it('postpones its own background move until that offer expires', () => {
     const planner = plannerOf([2]);
     expect(planner.wish()).to.deep.include(BACKGROUND);
     planner.offer(0);
@@ -56,7 +56,7 @@ describe('a planner that is offered the cell of an absent senior', () => {
     expect(planner.wish(10_000)).to.deep.include(BACKGROUND);
   });
 
-  it('keeps that offer when another host repeats a background offer', () => {
+  it('keeps the urgent offer when another host repeats a background offer', () => {
     const planner = plannerOf([]);
     planner.offer(2, { priority: 'background' });
     expect(planner.wish()).to.deep.include(BACKGROUND);

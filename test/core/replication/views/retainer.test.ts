@@ -30,7 +30,7 @@ function hasIt(world: HandmadeReplicas): boolean {
 }
 
 describe('Retainer', () => {
-  it('lets go when every replica of the new view is held, and not before', () => {
+  it('drops retained data only when every replica of the new view is held', () => {
     const world = keeping();
     world.take('A', 'view.ask').answer(says([0]));
     world.take('B', 'view.ask').answer(says([1]));
@@ -42,14 +42,14 @@ describe('Retainer', () => {
     expect(world.stored('X', 0)?.retained).to.equal(null);
   });
 
-  it('believes an owner what it says of its own cells only', () => {
+  it('counts an answer only for the cells that its sender owns', () => {
     const world = keeping();
     world.take('A', 'view.ask').answer(says([0, 1, 2]));
     world.take('B', 'view.ask').answer(says([1, 2]));
     expect(hasIt(world)).to.equal(true);
   });
 
-  it('counts nobody who is in another epoch, or another network', () => {
+  it('does not count answers of another epoch or lineage', () => {
     const world = keeping();
     world.take('A', 'view.ask').answer(says([0], viewOf(3, 'A B X')));
     world.take('B', 'view.ask').answer(says([1]));
@@ -60,14 +60,14 @@ describe('Retainer', () => {
     expect(hasIt(world)).to.equal(true);
   });
 
-  it('keeps it when nobody answers, and asks less and less often', () => {
+  it('keeps retained data while no owner answers', () => {
     const world = keeping();
     world.run(60_000);
     expect(hasIt(world)).to.equal(true);
     expect(world.stored('X', 0)?.retained).to.deep.equal({ epoch: 3, replicas: [2] });
   });
 
-  it('asks at once when a new owner says that it holds', () => {
+  it('asks the owners at once when it receives view.active', () => {
     const world = keeping();
     world.run(30_000);
     for (const peer of ['A', 'B', 'D']) world.takeAll(peer, 'view.ask');
@@ -93,7 +93,7 @@ describe('Retainer', () => {
     expect(hasIt(world)).to.equal(true);
   });
 
-  it('still has it after a crash', () => {
+  it('keeps retained data over a restart, and asks again', () => {
     const world = keeping();
     world.restart('X');
     world.run(10);
@@ -101,7 +101,7 @@ describe('Retainer', () => {
     expect(world.takeAll('D', 'view.ask')).to.have.length(1);
   });
 
-  it('lets a peer that leaves go when nothing is left to keep, and says whether it was taken', () => {
+  it('reports a leaving peer as drained: complete if its data was taken over, incomplete after a timeout', () => {
     const world = keeping();
     world.handOver('X');
     world.run(1_000);

@@ -29,13 +29,13 @@ describe('SeniorsHalf', () => {
     expect(afterJuniorVanished(world)).to.equal('aaaa');
   });
 
-  it('has the same owners chosen again if a promise prevents the confirmation', () => {
+  it('has a new view with the same owners chosen if a promise prevents the confirmation', () => {
     const world = worldOf({ promised: ballotOf(7, 'B') });
     expect(world.keeper('B').slot(0)?.view).to.deep.equal(viewOf(4, 'A A B B'));
     expect(afterJuniorVanished(world)).to.equal('aaaa');
   });
 
-  it('ends an attempt that the half has accepted, and needs no new one', () => {
+  it('completes an attempt that its half has accepted, without a new ballot', () => {
     const config = { halfMs: 1_500, takeoverMs: 500 };
     const world = new HandmadeReplicas({ degree: 4, slotCount: 1, config });
     world.addOwners(viewOf(3, 'A B C D')).run(5_000);
@@ -59,7 +59,7 @@ describe('SeniorsHalf', () => {
     ]);
   });
 
-  it('waits for an owner that never confirms, and says so', () => {
+  it('waits for an owner that never confirms, and lists it as awaited', () => {
     const world = worldOf({}, true);
     expect(afterJuniorVanished(world)).to.equal('aa--');
     expect(world.keeper('A').awaited().peers).to.deep.equal(['B']);
@@ -69,7 +69,7 @@ describe('SeniorsHalf', () => {
     expect(afterJuniorVanished(worldOf({ cells: { 2: 'lost', 3: 'lost' } }))).to.equal('aa--');
   });
 
-  it('leaves its cells to an owner that answers without a link', () => {
+  it('does not take the cells of an owner that answers without a direct link', () => {
     const world = worldOf();
     world.gone.add('B');
     world.doubt('A', 'B' as PeerId);

@@ -74,7 +74,7 @@ function states(table: SlotTable, slot = 0): Record<number, string> {
 }
 
 describe('SlotTable', () => {
-  it('tells which of its records carry promises, and which are only tidied up', () => {
+  it('marks a write as cleanup only if none of its records carries a promise', () => {
     const retained = { epoch: 2, replicas: [1] };
     const slots = [0, 1, 64].map(slot => slotRecord(slot, viewOf(3, 'X B C'), { retained }));
     const table = tableOf(slots);
@@ -90,33 +90,33 @@ describe('SlotTable', () => {
     expect(written).to.deep.equal([['strict', ['0', false], ['1', true]]]);
   });
 
-  it('lets a cell continue that was its peer’s all along, however long it slept', () => {
+  it('keeps a cell active that its peer has owned throughout the missed epochs', () => {
     const table = tableOf([slotRecord(0, viewOf(3, 'X B C'), { cells: { 0: 'holding' } })]);
     expect(table.adopt(0, viewOf(9, 'X D E', [1, 5, 7]), null)).to.equal(true);
     expect(states(table)).to.deep.equal({ 0: 'holding' });
     expect(table.state(0, 0)).to.equal('active');
   });
 
-  it('has a cell learn again that was another’s in between', () => {
+  it('copies a cell again that had another owner in between', () => {
     const table = tableOf([slotRecord(0, viewOf(3, 'X B C'), { cells: { 0: 'holding' } })]);
     table.adopt(0, viewOf(9, 'X B C', [7, 1, 1]), null);
     expect(states(table)).to.deep.equal({ 0: 'learning' });
     expect(table.state(0, 0)).to.equal('learning');
   });
 
-  it('has a cell that was never filled learn on, whoever named it', () => {
+  it('keeps an unfilled cell learning in the next view', () => {
     const table = tableOf([slotRecord(0, viewOf(3, 'X B C'), { cells: { 0: 'learning' } })]);
     table.adopt(0, viewOf(4, 'X B D', [1, 1, 4]), null);
     expect(states(table)).to.deep.equal({ 0: 'learning' });
   });
 
-  it('has a second cell of a slot learn, though the first holds', () => {
+  it('starts a second cell of a slot as learning, although the first is active', () => {
     const table = tableOf([slotRecord(0, viewOf(3, 'X B C'), { cells: { 0: 'holding' } })]);
     table.adopt(0, viewOf(4, 'X X C', [1, 4, 1]), null);
     expect(states(table)).to.deep.equal({ 0: 'holding', 1: 'learning' });
   });
 
-  it('never goes back, and takes no view of another life of the network', () => {
+  it('rejects a view that is not newer, or is of another lineage', () => {
     const table = tableOf([slotRecord(0, viewOf(3, 'X B C'), { cells: { 0: 'holding' } })]);
     expect(table.adopt(0, viewOf(2, 'A B C'), null)).to.equal(false);
     expect(table.adopt(0, viewOf(3, 'A B C'), null)).to.equal(false);
@@ -125,7 +125,7 @@ describe('SlotTable', () => {
     expect(table.view(0)?.epoch).to.equal(3);
   });
 
-  it('forgets what was promised in an epoch when that is over, and not before', () => {
+  it('clears its promise and accepted proposal only when the epoch ends', () => {
     const record = slotRecord(0, viewOf(3, 'X B C'), {
       cells: { 0: 'holding' },
       promised: ballotOf(7, 'B'),
@@ -142,7 +142,7 @@ describe('SlotTable', () => {
     expect(table.state(0, 0)).to.equal('active');
   });
 
-  it('keeps what it held for the owners of the next epoch, and of no later one', () => {
+  it('retains a lost cell for the next epoch, but not if it has skipped one', () => {
     const record = slotRecord(0, viewOf(3, 'X X C'), { cells: { 0: 'holding', 1: 'holding' } });
     const next = tableOf([record]);
     next.adopt(0, viewOf(4, 'X D C', [1, 4, 1]), null);
@@ -153,7 +153,7 @@ describe('SlotTable', () => {
   });
 
   describe('with damaged records', () => {
-    it('gives a cell no vote whose promises are lost', () => {
+    it('marks a cell as lost, also in the next epoch', () => {
       const table = tableOf([], [0]);
       table.adopt(0, viewOf(3, 'X B C'), null);
       expect(states(table)).to.deep.equal({ 0: 'lost' });
@@ -161,13 +161,13 @@ describe('SlotTable', () => {
       expect(states(table), 'in the next epoch, still').to.deep.equal({ 0: 'lost' });
     });
 
-    it('believes nobody else that such a cell is new', () => {
+    it('marks a cell as lost even if the view says that it is new', () => {
       const table = tableOf([], [0]);
       table.adopt(0, viewOf(4, 'X B C', [4, 1, 1]), null);
       expect(states(table)).to.deep.equal({ 0: 'lost' });
     });
 
-    it('gives all of it back with a view that none came after before this run', () => {
+    it('lets cells learn again in the view after the last one chosen before this run', () => {
       const table = tableOf([], [0]);
       const view = viewOf(3, 'X B C');
       table.adopt(0, view, null);
@@ -179,7 +179,7 @@ describe('SlotTable', () => {
       expect(states(table)).to.deep.equal({ 0: 'learning', 1: 'learning' });
     });
 
-    it('gives it back with any later view, too', () => {
+    it('lets cells learn again in any later view, too', () => {
       const table = tableOf([], [0]);
       const view = viewOf(3, 'X B C');
       table.adopt(0, view, null);
@@ -188,7 +188,7 @@ describe('SlotTable', () => {
       expect(states(table)).to.deep.equal({ 0: 'learning' });
     });
 
-    it('takes all slots for lost that it has no record of when nobody knows which were damaged', () => {
+    it('treats all slots without a record as damaged if the extent of the damage is unknown', () => {
       const known = slotRecord(1, viewOf(3, 'X B C'), { cells: { 0: 'holding' } });
       const table = new SlotTable(SELF, [known], { slots: new Set(), isAll: true });
       table.adopt(0, viewOf(3, 'X B C'), null);
@@ -197,7 +197,7 @@ describe('SlotTable', () => {
       expect(states(table, 1)).to.deep.equal({ 0: 'holding' });
     });
 
-    it('remembers it across epochs in which it owned nothing, as far as it was told', () => {
+    it('remembers the damage across epochs in which it owned no cell', () => {
       // It may have promised in epoch 5 before the damage, whatever a latecomer says first.
       const table = tableOf([], [0]);
       table.adopt(0, viewOf(3, 'A B C'), null);
@@ -205,7 +205,7 @@ describe('SlotTable', () => {
       expect(states(table)).to.deep.equal({ 0: 'lost' });
     });
 
-    it('remembers it of every cell of the slot, across restarts too', () => {
+    it('remembers the damage for every cell of the slot, also over a restart', () => {
       const first = tableOf([], [0]);
       first.adopt(0, viewOf(3, 'X B C'), null);
       const { records, forgotten } = flushed(first);
@@ -215,7 +215,7 @@ describe('SlotTable', () => {
       expect(states(second)).to.deep.equal({ 0: 'lost', 1: 'lost' });
     });
 
-    it('remembers nothing of it once it knows a view that is after all that', () => {
+    it('clears the damage of a slot once it adopts a view chosen in this run', () => {
       const table = tableOf([], [0, 7]);
       const view = viewOf(3, 'X B C');
       table.adopt(0, view, null);
@@ -230,7 +230,7 @@ describe('SlotTable', () => {
       expect(states(later)).to.deep.equal({ 0: 'learning', 1: 'learning' });
     });
 
-    it('knows after a crash which view none had come after', () => {
+    it('remembers over a restart which view was the last one chosen', () => {
       const table = tableOf([], [0]);
       const view = viewOf(3, 'A B C');
       table.adopt(0, view, null);
@@ -244,7 +244,7 @@ describe('SlotTable', () => {
       expect(states(last)).to.deep.equal({ 0: 'learning' });
     });
 
-    it('keeps the view that it is sure of, though it owns nothing in it', () => {
+    it('stores the view that ends the damage, although it owns no cell in it', () => {
       const table = tableOf([], [0]);
       const view = viewOf(3, 'A B C');
       table.adopt(0, view, null);
@@ -257,7 +257,7 @@ describe('SlotTable', () => {
     });
   });
 
-  it('fills cells anew whose data is damaged, and serves no copies of it', () => {
+  it('copies cells with damaged data again, drops retained cells, and keeps its promise', () => {
     const record = slotRecord(0, viewOf(3, 'X B X'), {
       cells: { 0: 'holding', 2: 'learning' },
       promised: ballotOf(4, 'B'),
@@ -277,7 +277,7 @@ describe('SlotTable', () => {
     expect(table.get(1)).to.equal(null);
   });
 
-  it('comes back from its records as it was', () => {
+  it('stores its records unchanged, and only once', () => {
     const records: SlotRecord[] = [
       slotRecord(0, viewOf(3, 'X B C'), {
         before: viewOf(2, 'A B C'),
@@ -298,7 +298,7 @@ describe('SlotTable', () => {
     expect(flushed(table)).to.deep.equal({ records: [], told: [], forgotten: new Map() });
   });
 
-  it('writes nothing of slots that it never had a part in, and the end of those it had', () => {
+  it('stores a view only for slots in which it has owned a cell', () => {
     const table = tableOf([slotRecord(0, viewOf(3, 'X B C'), { cells: { 0: 'holding' } })]);
     table.adopt(0, viewOf(5, 'A B C', [5, 1, 1]), null);
     table.adopt(1, viewOf(2, 'A B C'), null);
@@ -307,7 +307,7 @@ describe('SlotTable', () => {
     expect(told).to.deep.equal([0, 1]);
   });
 
-  it('founds a slot that its peer holds whole', () => {
+  it('holds all cells of a slot that it founds', () => {
     const table = tableOf([]);
     const view: View = viewOf(1, 'X X X');
     table.found(0, view);
@@ -319,7 +319,7 @@ describe('SlotTable', () => {
 describe('slot records', () => {
   const good = slotRecord(3, viewOf(3, 'X B C'), { cells: { 0: 'holding' } });
 
-  it('are packed by blocks of neighbours, those that are alike together', () => {
+  it('are packed into blocks of adjacent slots, with equal records combined', () => {
     const records = [
       ...Array.from({ length: 100 }, (_, slot) => ({ ...good, slot })),
       { ...good, slot: 100, collected: 7 },
@@ -331,7 +331,7 @@ describe('slot records', () => {
     expect(back).to.have.deep.members(records);
   });
 
-  it('are none when no peer of ours wrote them', () => {
+  it('parse to null if they are malformed, but may have unknown fields', () => {
     const rows = recordsOf([good]) as unknown as [{ value: [Record<string, unknown>] }];
     const [part] = rows[0].value;
     expect(parseBlock('0', [part])).to.deep.equal([good]);

@@ -8,7 +8,7 @@ function knows(view: View, slots: [number, number][] = FIRST_SLOT): ViewAskOk {
 }
 
 describe('Steward', () => {
-  it('asks whoever had the range, and along the other replicas, for views it does not know', () => {
+  it('asks the former holder of its range and the other replica positions for unknown views', () => {
     const world = new HandmadeReplicas().add('X', { range: [0, 1] });
     world.run(300);
     world.takeAll(null, 'view.ask');
@@ -22,7 +22,7 @@ describe('Steward', () => {
     expect(world.epoch('X', 1)).to.equal(2);
   });
 
-  it('takes no view of another degree, nor of slots that there are not', () => {
+  it('ignores views of another degree, and of slots that do not exist', () => {
     const world = new HandmadeReplicas().add('X', { range: [0, 0] });
     world.run(10);
     const [first, second] = world.takeAll(null, 'view.ask');
@@ -31,7 +31,7 @@ describe('Steward', () => {
     expect([...world.keeper('X').slots()]).to.deep.equal([]);
   });
 
-  it('copies ahead from the owner while that one answers, and then has the cell given to it', () => {
+  it('copies the data from the current owner before it proposes the new view', () => {
     const view = viewOf(3, 'A B C');
     const world = new HandmadeReplicas().add('X', { range: [8, 8], slots: [slotRecord(0, view)] });
     world.run(10);
@@ -59,7 +59,7 @@ describe('Steward', () => {
     expect(world.cells('X', 0), 'what was copied ahead makes nobody an owner').to.equal('---');
   });
 
-  it('asks for all cells of a slot at once that the range gives it', () => {
+  it('proposes one view for all cells of a slot that lie in its range', () => {
     const view = viewOf(3, 'A A A');
     const slots = [slotRecord(0, view), slotRecord(1, view)];
     const world = new HandmadeReplicas().add('X', { range: [4, 8], slots });
@@ -81,7 +81,7 @@ describe('Steward', () => {
     ]);
   });
 
-  it('leaves a cell to an owner that is gone for a moment', () => {
+  it('waits for takeoverMs before it takes the cell of an absent owner', () => {
     const view = viewOf(3, 'A B C');
     const world = new HandmadeReplicas({ config: { takeoverMs: 1_500 } });
     world.add('C', { slots: [slotRecord(0, view, { cells: { 2: 'holding' } })] });
@@ -96,7 +96,7 @@ describe('Steward', () => {
     expect(world.takeAll('A', 'view.prepare')).to.have.length(1);
   });
 
-  it('looks for a newer view of what is its own, if the other owners are not there to tell', () => {
+  it('looks for a newer view of its own slot only if another owner is absent', () => {
     const view = viewOf(3, 'X B C');
     const world = new HandmadeReplicas().add('B').add('C');
     world.add('X', { range: [0, 0], slots: [slotRecord(0, view, { cells: { 0: 'holding' } })] });
@@ -125,7 +125,7 @@ describe('Steward', () => {
     expect(world.events.some(({ event }) => event.type === 'replica.waiting')).to.equal(false);
   });
 
-  it('says that it waits when no majority can be reached, and when that is over', () => {
+  it('reports waiting cells while no majority is reachable, and zero afterwards', () => {
     const world = new HandmadeReplicas().add('X', {
       range: [8, 8],
       slots: [slotRecord(0, viewOf(3, 'A B C'))],
@@ -159,7 +159,7 @@ describe('Steward', () => {
     expect(waiting()).to.deep.equal([1, 0]);
   });
 
-  it('tells whoever should have it, when nobody takes what one that leaves still has', () => {
+  it('announces its view on the ring when it leaves and no peer takes its cells', () => {
     const world = new HandmadeReplicas({ degree: 3 });
     const view = viewOf(9, 'X X C', [8, 9, 9]);
     world.add('X', {
@@ -172,7 +172,7 @@ describe('Steward', () => {
     ]);
   });
 
-  it('tells whoever the ring makes responsible for a cell that it still has', () => {
+  it('announces its view to the peer whose range has a cell that it still owns', () => {
     const world = new HandmadeReplicas({ degree: 3 });
     const view = viewOf(9, 'X X C', [8, 9, 9]);
     const cells = { 0: 'holding', 1: 'holding' } as const;

@@ -77,14 +77,14 @@ function accepting(world: HandmadeReplicas) {
 
 describe('ViewChanger', () => {
   for (const [what, accepted, became] of [
-    ['none had accepted anything before', null, 'learning'],
+    ['no owner had accepted a proposal before', null, 'learning'],
     [
-      'it may have been chosen before the damage',
+      'that view may have been chosen before the damage',
       { ballot: ballotOf(1, 'B'), proposal: WANTED },
       'lost',
     ],
   ] as const) {
-    it(`with promises lost takes part again in a view that others bring about: if ${what}`, () => {
+    it(`leaves a lost cell in the state ${became} in the view of another proposer if ${what}`, () => {
       const view = viewOf(3, 'A X C');
       const cell = new HandmadeReplicas({ degree: 3 }).placement.cell(0, 2);
       const world = new HandmadeReplicas({ degree: 3 });
@@ -105,7 +105,7 @@ describe('ViewChanger', () => {
     });
   }
 
-  it('has a view chosen by a majority in each phase, and tells everybody concerned', () => {
+  it('chooses a view with a majority in each phase, and announces it to all former owners', () => {
     const world = proposing();
     const first = prepared(world);
     first.A.answer(promises([0]));
@@ -126,7 +126,7 @@ describe('ViewChanger', () => {
     }
   });
 
-  it('proposes what was accepted by the highest ballot, whatever it wants itself', () => {
+  it('proposes the accepted value with the highest ballot instead of its own', () => {
     const world = proposing();
     const { A, B } = prepared(world);
     A.answer(promises([0], { ballot: ballotOf(2, 'E'), proposal: TO_E }));
@@ -134,7 +134,7 @@ describe('ViewChanger', () => {
     expect(accepting(world).proposal).to.deep.equal(TO_E);
   });
 
-  it('proposes what was accepted even when only one of a majority has accepted it', () => {
+  it('proposes an accepted value even if only one owner of the majority has accepted it', () => {
     const world = proposing();
     const { A, C } = prepared(world);
     A.answer(promises([0]));
@@ -147,7 +147,7 @@ describe('ViewChanger', () => {
     expect(world.cells('X', 0)).to.equal('---');
   });
 
-  it('counts cells: a peer that has several says so, and nobody speaks for another’s', () => {
+  it('counts a vote only for the cells that its sender owns', () => {
     const world = proposing();
     const { A, B } = prepared(world);
     A.answer(promises([0, 1, 2]));
@@ -160,21 +160,21 @@ describe('ViewChanger', () => {
     expect(world.epoch('X', 0)).to.equal(4);
   });
 
-  it('is content with one peer that has a majority of the cells', () => {
+  it('succeeds with one peer that has a majority of the cells', () => {
     const world = proposing(viewOf(3, 'A A C'));
     world.take('A', 'view.prepare').answer(promises([0, 1]));
     world.take('A', 'view.accept').answer(accepts([0, 1]));
     expect(world.epoch('X', 0)).to.equal(4);
   });
 
-  it('is not content with a majority of peers that have a minority of the cells', () => {
+  it('does not proceed with a majority of peers that have a minority of the cells', () => {
     const world = proposing(viewOf(3, 'A A A B C'), 5);
     world.take('B', 'view.prepare').answer(promises([3]));
     world.take('C', 'view.prepare').answer(promises([4]));
     expect(world.isAsked('view.accept')).to.equal(false);
   });
 
-  it('gives up when it is refused, and comes again with a higher ballot', () => {
+  it('ends a refused attempt, and retries with a higher ballot', () => {
     const world = proposing();
     const first = prepared(world);
     first.A.answer(refuses(ballotOf(7, 'E')));
@@ -201,7 +201,7 @@ describe('ViewChanger', () => {
     expect(pauseAfter(800), 'enough for two phases of the rival').to.be.within(1_200, 4_000);
   });
 
-  it('gives up as soon as those that can still vote are too few, and no earlier', () => {
+  it('ends an attempt exactly when the remaining owners cannot form a majority', () => {
     const hasBegunAnew = (answer: (asked: ReturnType<typeof prepared>) => void): boolean => {
       const world = proposing();
       const asked = prepared(world);
@@ -224,7 +224,7 @@ describe('ViewChanger', () => {
     ).to.equal(false);
   });
 
-  it('uses no ballot twice, not even in a run of its own that begins anew', () => {
+  it('never reuses a ballot, even after a restart', () => {
     const world = proposing();
     const first = prepared(world);
     const second = prepared(world).ballot; // Nobody answered.
@@ -238,7 +238,7 @@ describe('ViewChanger', () => {
     for (const earlier of [first.ballot, second]) expect(third).to.not.deep.equal(earlier);
   });
 
-  it('counts no promise that was given to another attempt of its own', () => {
+  it('does not count a promise for an earlier attempt', () => {
     const world = proposing();
     const first = prepared(world);
     first.B.answer(refuses(ballotOf(7, 'E')));
@@ -249,7 +249,7 @@ describe('ViewChanger', () => {
     expect(world.isAsked('view.accept')).to.equal(false);
   });
 
-  it('gives up when the view is another by now, and goes on from that', () => {
+  it('ends its attempt on a newer view, and proposes again from that view', () => {
     const world = proposing();
     const { A, B, C } = prepared(world);
     const view = viewOf(4, 'A E C', [1, 4, 1]);
@@ -264,14 +264,14 @@ describe('ViewChanger', () => {
     expect(world.take('E', 'view.prepare').payload.groups[0]?.view).to.deep.equal(view);
   });
 
-  it('takes no newer view of another degree', () => {
+  it('ignores a newer view of another degree', () => {
     const world = proposing();
     const newer = [{ slots: FIRST_SLOT, view: viewOf(9, 'A B C D') }];
     prepared(world).A.answer({ ...promises([]), groups: [], newer });
     expect(world.epoch('X', 0)).to.equal(3);
   });
 
-  it('is not put off by answers to what it did not ask', () => {
+  it('does not proceed on answers that do not match its request', () => {
     const world = proposing();
     const { A, B } = prepared(world);
     A.answer({ type: 'view.chosenOk' });
@@ -279,7 +279,7 @@ describe('ViewChanger', () => {
     expect(world.isAsked('view.accept')).to.equal(false);
   });
 
-  it('has an owner that froze and hears nothing end the change itself', () => {
+  it('makes a frozen owner complete the change when the proposer is silent', () => {
     const record = slotRecord(0, viewOf(3, 'X B C'), {
       cells: { 0: 'holding' },
       promised: ballotOf(5, 'D'),
@@ -296,7 +296,7 @@ describe('ViewChanger', () => {
     expect(world.epoch('X', 0)).to.equal(4);
   });
 
-  it('has a peer whose promises are lost get its cell back by a change of its own', () => {
+  it('recovers a lost cell by a view change of its own', () => {
     const world = new HandmadeReplicas();
     world.add('X', { range: [0, 0], damaged: [{ table: 'cells', key: '0' }] });
     const view = viewOf(3, 'X B C');
@@ -318,7 +318,7 @@ describe('ViewChanger', () => {
     expect(world.stored('X', 0)?.view).to.deep.equal(viewOf(4, 'X B C', [4, 1, 1]));
   });
 
-  it('leaves only when nobody can end any more what it has proposed to own', () => {
+  it('delays leaving until its partly accepted proposal can no longer be chosen', () => {
     const world = proposing();
     const first = prepared(world);
     first.A.answer(promises([0]));

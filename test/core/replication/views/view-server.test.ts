@@ -27,7 +27,7 @@ function accept(ballot: Ballot, proposal: Proposal, view: View = VIEW): ViewAcce
 }
 
 describe('ViewServer', () => {
-  it('promises each ballot but lower ones, and says what it has promised', () => {
+  it('refuses a lower ballot with its current promise, and repeats a promise', () => {
     const world = firstOwner(VIEW);
     const said = world.ask('X', prepare(ballotOf(5, 'B')));
     expect(said.groups).to.deep.equal([{ slots: [[0, 0]], replicas: [0], accepted: null }]);
@@ -47,7 +47,7 @@ describe('ViewServer', () => {
     expect(world.ask('X', prepare(ballotOf(5, 'C'))).groups).to.have.length(1);
   });
 
-  it('accepts nothing lower than what it has promised', () => {
+  it('refuses to accept a ballot below its promise', () => {
     const world = firstOwner(VIEW);
     world.ask('X', prepare(ballotOf(5, 'B')));
     const said = world.ask('X', accept(ballotOf(4, 'C'), TO_E));
@@ -56,7 +56,7 @@ describe('ViewServer', () => {
     expect(world.cells('X', 0)).to.equal('a--');
   });
 
-  it('freezes when it accepts, and tells the next proposer what it has accepted', () => {
+  it('freezes when it accepts, and reports the accepted proposal to the next proposer', () => {
     const world = firstOwner(VIEW);
     world.ask('X', prepare(ballotOf(5, 'B')));
     const said = world.ask('X', accept(ballotOf(5, 'B'), TO_D));
@@ -68,7 +68,7 @@ describe('ViewServer', () => {
     expect(lower.groups, 'the promise to the next one counts').to.deep.equal([]);
   });
 
-  it('counts an acceptance without a promise before it as one', () => {
+  it('treats an acceptance as a promise for its ballot', () => {
     const world = firstOwner(VIEW);
     world.ask('X', accept(ballotOf(7, 'B'), TO_D));
     const said = world.ask('X', prepare(ballotOf(6, 'C')));
@@ -95,7 +95,7 @@ describe('ViewServer', () => {
     expect(world.ask('X', prepare(ballotOf(6, 'C'))).groups).to.have.length(1);
   });
 
-  it('knows its promise after a crash', () => {
+  it('keeps its promise over a restart', () => {
     const world = firstOwner(VIEW);
     world.ask('X', prepare(ballotOf(5, 'B')));
     world.restart('X');
@@ -104,7 +104,7 @@ describe('ViewServer', () => {
     expect(said.groups).to.deep.equal([]);
   });
 
-  it('knows what it has accepted after a crash, and is frozen still', () => {
+  it('keeps its accepted proposal over a restart, and stays frozen', () => {
     const world = firstOwner(VIEW);
     world.ask('X', accept(ballotOf(5, 'B'), TO_D));
     world.restart('X');
@@ -113,7 +113,7 @@ describe('ViewServer', () => {
     expect(said.groups[0]?.accepted).to.deep.equal({ ballot: ballotOf(5, 'B'), proposal: TO_D });
   });
 
-  it('has written what it says before it says it, strictly', () => {
+  it('stores promises and acceptances with strict durability', () => {
     const world = firstOwner(VIEW);
     world.ask('X', prepare(ballotOf(5, 'B')));
     expect(world.stored('X', 0)?.promised).to.deep.equal(ballotOf(5, 'B'));
@@ -135,7 +135,7 @@ describe('ViewServer', () => {
     });
   }
 
-  it('votes for those of its cells that hold, each by its number', () => {
+  it('votes only for the cells that hold their data', () => {
     const slots = [
       slotRecord(0, viewOf(3, 'X X B', [1, 3, 1]), { cells: { 0: 'holding', 1: 'learning' } }),
     ];
@@ -145,7 +145,7 @@ describe('ViewServer', () => {
     expect(said.groups).to.deep.equal([{ slots: [[0, 0]], replicas: [0], accepted: null }]);
   });
 
-  it('has no vote in an epoch that is over, and says which there is', () => {
+  it('does not vote in an older epoch, and returns the current view', () => {
     const world = firstOwner(VIEW);
     const old = viewOf(2, 'X B C');
     const promised = world.ask('X', prepare(ballotOf(9, 'B'), old));
@@ -158,7 +158,7 @@ describe('ViewServer', () => {
     expect(world.keeper('X').slot(0)?.promised).to.equal(null);
   });
 
-  it('catches up with the epoch it is asked in, and votes in that', () => {
+  it('adopts the newer view of a request, and votes in it', () => {
     const world = firstOwner(VIEW);
     const next = viewOf(4, 'X B D', [1, 1, 4]);
     const said = world.ask('X', prepare(ballotOf(1, 'D'), next));
@@ -166,7 +166,7 @@ describe('ViewServer', () => {
     expect(world.epoch('X', 0)).to.equal(4);
   });
 
-  it('does not go back by a view that was chosen before, nor votes in another network’s', () => {
+  it('does not vote in another lineage, and ignores an older chosen view', () => {
     const world = firstOwner(VIEW);
     const elsewhere = { ...VIEW, lineage: { foundedAtMs: 7, id: 'Z' as PeerId } };
     const said = world.ask('X', prepare(ballotOf(5, 'B'), elsewhere));
@@ -175,7 +175,7 @@ describe('ViewServer', () => {
     expect(world.epoch('X', 0)).to.equal(3);
   });
 
-  it('takes a view that was chosen, and says what it knows and holds', () => {
+  it('stores a chosen view, and answers view.ask with it and its held cells', () => {
     const world = firstOwner(VIEW);
     const view = viewOf(4, 'X B D', [1, 1, 4]);
     world.tellChosen('X', view, VIEW);
@@ -185,7 +185,7 @@ describe('ViewServer', () => {
     expect(world.epoch('X', 0)).to.equal(4);
   });
 
-  it('takes many slots at once, and keeps those apart that differ', () => {
+  it('answers for each slot separately in a request for many slots', () => {
     const slots = [0, 1, 2].map(slot =>
       slotRecord(slot, VIEW, {
         cells: { 0: 'holding' },
@@ -201,7 +201,7 @@ describe('ViewServer', () => {
     expect(said.refused).to.deep.equal([{ slots: [[1, 1]], promised: ballotOf(8, 'C') }]);
   });
 
-  it('takes no notice of slots and groups that there are not, and counts them', () => {
+  it('ignores and counts unknown slots, and views or proposals of another degree', () => {
     const world = firstOwner(VIEW);
     const far = world.ask('X', prepare(ballotOf(5, 'B'), VIEW, [[4, 9]]));
     expect(far).to.deep.include({ groups: [], refused: [], newer: [] });
