@@ -33,7 +33,7 @@ const committed = outcomeOf(PLAN, ID, [5]);
 const aborted = outcomeOf(PLAN, ID, null);
 
 describe('Acceptor', () => {
-  it('tells whoever claims a transaction how its cells have voted', () => {
+  it('answers a claim with the votes of its cells', () => {
     const own = world();
     own.throwAt('X', prepareOf(ID, PLAN), 'M');
     const { promised, cells, accepted } = claim(own, ballotOf(1, 'B'));
@@ -42,7 +42,7 @@ describe('Acceptor', () => {
     expect(accepted).to.equal(null);
   });
 
-  it('votes no for good when it has not voted by then, also if it was waiting for a lock', () => {
+  it('votes no permanently on a claim if it has not voted yet, even while waiting for a lock', () => {
     const own = world();
     const plan = planOf([VIEW], [{ key: KEY, base: 4 }], 1);
     own.throwAt('X', prepareOf(idOf(2), PLAN), 'M');
@@ -59,7 +59,7 @@ describe('Acceptor', () => {
     expect(own.keeper('X').parts.locks.isWriteLocked(KEY)).to.equal(false);
   });
 
-  it('follows the highest ballot, and keeps what it has promised and accepted over a crash', () => {
+  it('follows the highest ballot, and keeps its promise and acceptance over a restart', () => {
     const own = world();
     const end = { ballot: ballotOf(2, 'B'), outcome: committed };
     claim(own, end.ballot);
@@ -72,14 +72,14 @@ describe('Acceptor', () => {
     expect(accept(own, end).replicas, 'by now somebody else leads').to.deep.equal([]);
   });
 
-  it('accepts what the manager wants as long as nobody leads', () => {
+  it('accepts the proposal of the manager while no leader has claimed the transaction', () => {
     const own = world();
     const end = { ballot: null, outcome: committed };
     expect(accept(own, end).replicas).to.deep.equal([0]);
     expect(claim(own, ballotOf(1, 'B')).accepted).to.deep.equal(end);
   });
 
-  it('says nothing for cells that are frozen or learning, and names newer views', () => {
+  it('does not answer for frozen or learning cells, and returns newer views', () => {
     const proposal = { owners: VIEW.owners, since: VIEW.since };
     const ballot = ballotOf(5, 'B');
     const frozen = { promised: ballot, accepted: { ballot, proposal } };
@@ -126,14 +126,14 @@ describe('Acceptor', () => {
     ]);
   });
 
-  it('has not agreed in an epoch in which it was never asked', () => {
+  it('reports a no vote in a later epoch if it never received the prepare', () => {
     const own = world(viewOf(4, 'X B D', [1, 1, 4]));
     expect(claim(own, ballotOf(1, 'B')).cells).to.deep.equal([
       { epoch: 4, votes: [voteOf([0], null)] },
     ]);
   });
 
-  it('says how it ended where that is known, and nothing where its record is damaged', () => {
+  it('answers a claim with the known outcome, and not at all if its record is damaged', () => {
     const own = world();
     own.throwAt('X', prepareOf(ID, PLAN), 'M');
     const ballot = ballotOf(1, 'B');

@@ -42,16 +42,16 @@ function changing(
 }
 
 describe('the outcome of a large unanimous commit (simulated)', () => {
-  it("is told by counters, from which the owners derive the manager's versions", () => {
+  it("is sent as counters, from which the owners derive the manager's versions", () => {
     expect(outcomeMessages()).to.deep.equal(['agreed', 'agreed']);
   });
 
-  it('is told in full to owners that have not asked for the short form', () => {
+  it('is sent in full to owners that have not asked for the short form', () => {
     const older = changing('transaction.vote', ({ type, id, votes }) => ({ type, id, votes }));
     expect(outcomeMessages(older)).to.deep.equal(['decide', 'decide']);
   });
 
-  it('is told again in full to owners that cannot derive it', () => {
+  it('is sent again in full to owners that cannot derive it', () => {
     const cut = changing('transaction.agreed', agreed => ({ ...agreed, counters: [1] }));
     expect(outcomeMessages(cut)).to.deep.equal(['agreed', 'agreed', 'decide', 'decide']);
   });

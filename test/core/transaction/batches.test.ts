@@ -142,7 +142,7 @@ describe('a batch of rows', () => {
   });
 });
 
-describe('a batch and a peer of release 0.2.0', () => {
+describe('a batch and a peer of release 0.2.0:', () => {
   const prepare = { type: 'view.prepare', ballot: ballotOf(1, 'X'), groups: SLOT_0 } as const;
 
   it('the peer gets no promise for a view change while the batch is locked', () => {
@@ -152,7 +152,7 @@ describe('a batch and a peer of release 0.2.0', () => {
     expect(world.ask('A', later, 'view.prepareOk').groups).to.have.length(1);
   });
 
-  it('the batch is refused after such a promise', () => {
+  it('the batch is refused after the owners have promised a view change to that peer', () => {
     const world = group();
     for (const name of OWNERS) world.ask(name, prepare, 'view.prepareOk');
     const call = world.commit('D', [batchOf('abc')]);

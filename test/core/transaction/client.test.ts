@@ -45,7 +45,7 @@ function count(world: HandmadeReplicas): Map<string, number> {
 }
 
 describe('TransactionClient', () => {
-  it('writes without having read, one above what the replicas have, and three messages later', () => {
+  it('commits a blind write with the next version, without a read', () => {
     const world = group();
     const counts = count(world);
     const call = world.put('D', KEY, 'new');
@@ -56,7 +56,7 @@ describe('TransactionClient', () => {
     expect(counts.has('replica.read')).to.equal(false);
   });
 
-  it('reads first where replicas are so different that they cannot agree on what comes next', () => {
+  it('reads first if the replicas differ too much to agree on the next version', () => {
     const world = group([6, 6, 4]);
     world.crash('B');
     const counts = count(world);
@@ -67,14 +67,14 @@ describe('TransactionClient', () => {
     expect(counters(world)).to.deep.equal([7, 6, 7]);
   });
 
-  it('puts a replica that is behind right with the write itself', () => {
+  it('repairs an outdated replica with the write itself', () => {
     const world = group([4, 4, 0]);
     world.put('D', KEY, 'new');
     world.run(20);
     expect(counters(world)).to.deep.equal([5, 5, 5]);
   });
 
-  it('writes one after the other what is to be written at once', () => {
+  it('orders concurrent puts of one tab', () => {
     const world = group();
     const calls = ['one', 'two', 'three'].map(text => world.put('D', KEY, text));
     world.run(100);
@@ -85,7 +85,7 @@ describe('TransactionClient', () => {
     expect(world.count('transaction.late')).to.equal(0);
   });
 
-  it('has all writers of one key succeed, however many there are', () => {
+  it('commits all concurrent puts of four tabs to one key, with consecutive versions', () => {
     const world = group();
     const names: Name[] = ['A', 'B', 'C', 'D'];
     const calls = names.flatMap(name => [1, 2, 3].map(i => world.put(name, KEY, `${name} ${i}`)));
@@ -96,7 +96,7 @@ describe('TransactionClient', () => {
     expect([...versions].sort((a, b) => a - b)).to.deep.equal(calls.map((_, i) => 5 + i));
   });
 
-  it('writes nothing when most owners are away, and says so', () => {
+  it('fails with noMajority, and writes nothing, when most owners are down', () => {
     const world = group();
     for (const name of ['B', 'C']) world.crash(name);
     const counts = count(world);
@@ -110,7 +110,7 @@ describe('TransactionClient', () => {
     expect(counters(world)).to.deep.equal([4, 4, 4]);
   });
 
-  it('can count on a peer again that has forgotten its votes, once that is an owner anew', () => {
+  it('commits with an owner that had lost its votes, once that owner has recovered its cell', () => {
     const world = group();
     expect(world.put('D', KEY, 'before').result).to.equal(null);
     world.run(1_000);
@@ -125,7 +125,7 @@ describe('TransactionClient', () => {
     expect(call.result).to.deep.equal({ type: 'written', version: versionOf(6, 'D') });
   });
 
-  it('takes what was read for a snapshot while nothing of it has changed, without any lock', () => {
+  it('validates a read-only transaction without locks, and reports a conflict after a change', () => {
     const world = group();
     const read: CommitItem[] = [
       { key: KEY, base: 4, value: undefined },
@@ -143,7 +143,7 @@ describe('TransactionClient', () => {
     expect(changed.result).to.deep.equal({ type: 'conflict', id: null, isMixed: false });
   });
 
-  it('locks what it reads when comparing has been in vain again and again', () => {
+  it('takes read locks after two failed validations', () => {
     const world = group();
     const read: CommitItem[] = [{ key: KEY, base: 4, value: undefined }];
     const call = world.commit('D', read, { attempt: 2 });
@@ -151,7 +151,7 @@ describe('TransactionClient', () => {
     expect(call.result).to.deep.equal({ type: 'committed', id: idOf(1, 'D'), versions: [null] });
   });
 
-  it('has everything of a transaction, or nothing', () => {
+  it('writes all items of a transaction or none', () => {
     const world = group();
     const value = new TextEncoder().encode('both');
     const write = (base: number) =>
@@ -174,7 +174,7 @@ describe('TransactionClient', () => {
     }
   });
 
-  it('writes many with the messages of one, and each is a version of its own', () => {
+  it('commits simultaneous puts with one prepare for each owner, and a version for each key', () => {
     const world = group();
     const counts = count(world);
     const third = world.keyIn(0, 2);
@@ -185,7 +185,7 @@ describe('TransactionClient', () => {
     expect(counts.get('transaction.prepare')).to.equal(3);
   });
 
-  it('writes one key several times at once, and whoever observes it sees each version', () => {
+  it('commits several puts of one key together, and observers see each version', () => {
     const world = group();
     world.observe('A', KEY);
     world.run(100);
@@ -206,7 +206,7 @@ describe('TransactionClient', () => {
     }
   });
 
-  it('keeps back none of them for the sake of another', () => {
+  it('does not delay a put because another put of its plan waits for a lock', () => {
     const world = group();
     // Somebody has the lock of one key, and is not done with it for a while.
     world.isLost = (_, __, { type }) => type === 'transaction.vote';
@@ -220,7 +220,7 @@ describe('TransactionClient', () => {
     expect(calls.map(({ result }) => result?.type)).to.deep.equal(['written', 'written']);
   });
 
-  it('has the more patience the longer commits take', () => {
+  it('waits longer before it repeats a prepare after commits have been slow', () => {
     const world = group();
     let prepareCount = 0;
     let isSlow = true;
@@ -247,7 +247,7 @@ describe('TransactionClient', () => {
     expect(prepareCount, 'each owner was asked once so far').to.equal(3);
   });
 
-  it('is told later how a transaction ended, by those who managed it, and never a guess', () => {
+  it('learns an outcome later from the owners, and reports unknown if they do not know it', () => {
     const world = group();
     world.add('E');
     const outcomes: string[] = [];

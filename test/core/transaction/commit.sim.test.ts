@@ -38,7 +38,7 @@ describe('transactions among whole peers (simulated)', function () {
   this.timeout(120_000);
 
   for (const seed of seedsTo(5)) {
-    it(`has of two that write the same keys at once at most one get through (seed ${seed})`, () => {
+    it(`commit exactly one of two concurrent writers of the same keys (seed ${seed})`, () => {
       const sim = world(seed);
       const [one, two] = sim.random.sample(sim.members, 2) as [SimulatedPeer, SimulatedPeer];
       const calls = [one, two].map((host, i) => {
@@ -54,7 +54,7 @@ describe('transactions among whole peers (simulated)', function () {
       finish(sim);
     });
 
-    it(`lets no two each write what the other has read (seed ${seed})`, () => {
+    it(`allow no write skew (seed ${seed})`, () => {
       const sim = world(seed);
       const hosts = sim.random.sample(sim.members, 2);
       const calls = hosts.map((host, i) => ({
@@ -69,7 +69,7 @@ describe('transactions among whole peers (simulated)', function () {
     });
   }
 
-  it('has others end what a manager began that crashes, after whichever of its messages', () => {
+  it('stay atomic when the manager crashes after any one of its messages', () => {
     const seen = new Set<string>();
     for (let nth = 1, isOver = false; !isOver; nth++) {
       const sim = world(nth);
@@ -99,7 +99,7 @@ describe('transactions among whole peers (simulated)', function () {
     expect([...seen]).to.include.members(['transaction.prepare', 'transaction.decide']);
   });
 
-  it('has an owner that comes between vote and decision take over the locks', () => {
+  it('pass their locks to an owner that joins between vote and decision', () => {
     let isHeld = false;
     const sim = world(1, message => isHeld && typeOf(message) === 'transaction.decide');
     const [owner] = ownersOf(sim, 'x');
@@ -116,7 +116,7 @@ describe('transactions among whole peers (simulated)', function () {
     finish(sim);
   });
 
-  it('has every vote on the disk before anybody hears of it', () => {
+  it('have every vote on disk before it is sent', () => {
     const sim = grow(6, { seed: 6, degree: 3, slotCount: 16, writeMsMax: 50 });
     const early: string[] = [];
     let count = 0;
@@ -132,7 +132,7 @@ describe('transactions among whole peers (simulated)', function () {
     expect(early).to.deep.equal([]);
   });
 
-  it('fills the cells of an owner anew after votes of it were damaged, but once', () => {
+  it('make an owner with damaged votes copy its cells again, at the first restart only', () => {
     const sim = world(7);
     const [owner] = ownersOf(sim, 'x') as [SimulatedPeer];
     const isPart = ({ key }: { key: string }): boolean => key.startsWith(PART_PREFIX);
@@ -157,7 +157,7 @@ describe('transactions among whole peers (simulated)', function () {
     expect(values(sim)).to.deep.equal(['changed', 'changed']);
   });
 
-  it('has an owner ask after locks that came with the data, though nobody tells it anything', () => {
+  it('release an inherited lock although the new owner gets no decision, because it asks', () => {
     let isHeld = false;
     let deaf: string | null = null;
     const tamper = (_: SimulatedPeer, to: string, message: PeerMessage): PeerMessage | null => {
@@ -194,7 +194,7 @@ describe('transactions among whole peers (simulated)', function () {
     expect(get(sim, newcomer, 'x')).to.equal('after');
   });
 
-  it('holds nothing for a transaction that only a peer with a damaged store ever heard of', () => {
+  it('leave no lock if only an owner with a damaged store has received the prepare', () => {
     let only: SimulatedPeer | null = null;
     const hosts = new Map<string, SimulatedPeer>();
     const tamper = (host: SimulatedPeer, to: string, message: PeerMessage): PeerMessage | null => {
@@ -224,7 +224,7 @@ describe('transactions among whole peers (simulated)', function () {
     expect(get(sim, manager, 'x')).to.equal('before');
   });
 
-  it('has a read wait for a commit that is under way, and then find all of it', () => {
+  it('never let a read return the old value while the decision is delayed', () => {
     let isHeld = false;
     const sim = world(2, message => isHeld && typeOf(message) === 'transaction.decide');
     const [manager, reader] = sim.random.sample(sim.members, 2) as [SimulatedPeer, SimulatedPeer];
@@ -250,7 +250,7 @@ describe('transactions among whole peers (simulated)', function () {
     finish(sim);
   });
 
-  it('lets sixteen writers of one key all succeed, each with a version of its own', () => {
+  it('let sixteen writers of one key all succeed, with consecutive versions', () => {
     const sim = grow(8, { seed: 3, degree: 3, slotCount: 16 });
     const versions: Version[] = [];
     const begin = (host: SimulatedPeer, left: number): void => {
@@ -270,7 +270,7 @@ describe('transactions among whole peers (simulated)', function () {
     finish(sim);
   });
 
-  it('refuses a write whose majority is away, and has written nothing', () => {
+  it('fail with noMajority, and write nothing, when most owners are down', () => {
     const sim = grow(3, { seed: 4, degree: 3, slotCount: 16 });
     put(sim, anyone(sim), 'x', 'before');
     finish(sim);

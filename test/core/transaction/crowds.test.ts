@@ -55,11 +55,11 @@ describe('a caller of an earlier release, which cannot ask for a turn', () => {
     return own.takeAll('M', 'transaction.vote').flatMap(({ payload }) => payload.votes);
   }
 
-  it('is refused during that turn', () => {
+  it('is refused while another caller has the turn on its key', () => {
     expect(voteAfter({})).to.deep.equal([voteOf([0], null)]);
   });
 
-  it('passes a turn that is stalled at another owner', () => {
+  it('is not blocked by a turn that is stalled at another owner', () => {
     expect(voteAfter({ isStalled: true })).to.deep.equal([voteOf([0], 4)]);
   });
 });

@@ -27,8 +27,8 @@ function twoGroups() {
 }
 
 /** What owners of a slot know of transactions goes along with its data, and is in nobody's way there. */
-describe('transactions whose participants hand over', () => {
-  it('stay committed, though most owners have never voted and the managers had not heard', () => {
+describe('transactions whose participants change', () => {
+  it('stay committed although most new owners never voted, and the home missed the decision', () => {
     const { world, x, y, ofY } = twoGroups();
     world.isLost = (from, to, payload) =>
       from === 'M' && payload.type === 'transaction.decide' && ['A', 'B', 'C'].includes(to ?? '');
@@ -65,8 +65,8 @@ describe('transactions whose participants hand over', () => {
   });
 
   for (const isReloaded of [false, true]) {
-    const when = isReloaded ? ' that were loaded again' : '';
-    it(`stay committed where all that had heard of it have gone, by the new owners${when}`, () => {
+    const when = isReloaded ? ' that have reloaded' : '';
+    it(`stay committed through new owners${when} when all that had the decision are gone`, () => {
       const { world, x, y, ofX } = twoGroups();
       const sleepers = ['P', 'Q', 'R'];
       // Who comes later gets it with the data, or not at all.
@@ -103,7 +103,7 @@ describe('transactions whose participants hand over', () => {
     });
   }
 
-  it('have no lock any more at an owner that slept until everybody had forgotten them', () => {
+  it('release their lock at an owner that returns after all others have forgotten them', () => {
     const world = new HandmadeReplicas({ degree: 4, slotCount: 4 });
     const [slots, view, x] = [[0, 1, 2, 3], viewOf(1, 'A B C P'), world.keyIn(0)];
     ['A', 'B', 'C', 'P'].forEach((name, j) => {
@@ -134,7 +134,7 @@ describe('transactions whose participants hand over', () => {
     expect(put.result?.type).to.equal('written');
   });
 
-  it('end at the new owner, though all leave in good order who could tell it', () => {
+  it('release their lock at the new owner although the former owner and the manager leave', () => {
     const locked = [0, 1, 2, 3, 4, 5].filter(offsetMs => {
       const world = new HandmadeReplicas({ degree: 4, slotCount: 4 });
       const [slots, view, x] = [[0, 1, 2, 3], viewOf(1, 'A A A A'), world.keyIn(0)];
@@ -171,7 +171,7 @@ describe('transactions whose participants hand over', () => {
     expect(locked).to.deep.equal([]);
   });
 
-  it('keep no slot from its new owner, however large what they have locked', () => {
+  it('let a slot move to its new owner although their locked values exceed one message', () => {
     const world = new HandmadeReplicas({ slotCount: 8 });
     const VIEW = viewOf(1, 'A B C');
     const slots = [0, 1, 2, 3];
@@ -214,7 +214,7 @@ describe('transactions whose participants hand over', () => {
     expect(locked.filter(key => !locks.isWriteLocked(key))).to.deep.equal([]);
   });
 
-  it('are voted on once, also by a cell whose vote is damaged', () => {
+  it('do not both commit on one version when the vote record of a cell is damaged', () => {
     const world = new HandmadeReplicas();
     const key = world.keyIn(0);
     const VIEW = viewOf(1, 'A B D');

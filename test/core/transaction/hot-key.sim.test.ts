@@ -15,7 +15,7 @@ describe('a key that all peers write (simulated)', function () {
   this.timeout(120_000);
 
   for (let seed = 1; seed <= 2; seed++) {
-    it(`takes few attempts for each write, and every peer gets its turn (seed ${seed})`, () => {
+    it(`needs fewer than four attempts for each write, and starves no peer (seed ${seed})`, () => {
       const sim = grow(PEER_COUNT, { seed, degree: 4 });
       put(sim, anyone(sim), 'hot', 'first');
       let prepareCount = 0;

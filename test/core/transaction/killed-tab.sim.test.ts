@@ -15,7 +15,7 @@ function isProposedAtOnce(steps: readonly CommitStep[]): boolean {
 }
 
 describe('transactions after a tab was killed (simulated)', () => {
-  it('end its commit without looking for it first', () => {
+  it('complete the commit of that tab without first asking it', () => {
     const sim = growSpread(3, ONE_BROWSER);
     const [victim, reader] = [sim.members[0]!, sim.members[1]!];
     commit(sim, victim, readAll(sim, victim, ['x'], { x: 'last' }));
@@ -31,7 +31,7 @@ describe('transactions after a tab was killed (simulated)', () => {
     expect(types).to.include('transaction.claim').and.not.include('transaction.resolve');
   });
 
-  it('do not wait for its vote', () => {
+  it('do not wait for the vote of that tab', () => {
     const sim = growSpread(3, ONE_BROWSER);
     let steps: readonly CommitStep[] = [];
     sim.onEvent.push((_, event) => {

@@ -67,7 +67,7 @@ describe('a transaction with more than 256 keys', () => {
       expect(await valuesAt(ring)).to.eql([undefined, 2]);
     }));
 
-  it('names long keys as its limit', () =>
+  it('fails with an error about long keys when its keys exceed the size limit', () =>
     withRings({ count: 1, settleMs: 0 }, async ([ring]) => {
       const putting = ring.transaction(tx => {
         for (let i = 0; i < 2_100; i++) tx.put(`${i}`.padEnd(1_024), i);
@@ -96,7 +96,7 @@ describe('a transaction with more than 256 keys', () => {
   const faults = ['nothing else happens', 'its manager crashes', 'an owner vanishes'] as const;
   for (const seed of seedsTo(12)) {
     for (const fault of faults) {
-      it(`is whole or absent if a tab of 10975ca3 takes cells, and ${fault} (seed ${seed})`, async () => {
+      it(`is atomic if a tab of 10975ca3 takes cells, and ${fault} (seed ${seed})`, async () => {
         const count = fault === 'an owner vanishes' ? 4 : 1;
         // The same seed gives the same run, so the first one tells when the tab gets its cells.
         const takesMs = await withOlderJoining(seed, count, async ({ sim }) => {

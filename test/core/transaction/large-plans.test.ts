@@ -69,7 +69,7 @@ describe('a large plan', () => {
     for (const name of VIEW.owners) expect(countAt(world, name)).to.equal(KEYS.length);
   });
 
-  it('votes once, and not for each item, when the locks that it has waited for end', () => {
+  it('gets one vote message, not one for each item, when the locks that it waited for end', () => {
     const world = losing('transaction.vote');
     let voteCount = 0;
     world.isLost = (from, to, { type }) => {
@@ -114,7 +114,7 @@ describe('a large plan', () => {
   });
 });
 
-describe('a large plan and a peer of release 0.4.0', () => {
+describe('a large plan and a peer of release 0.4.0:', () => {
   it('the peer gets no promise for a view change while the plan is announced or locked', () => {
     for (const lost of ['transaction.prepare', 'transaction.vote'] as const) {
       const world = losing(lost);
@@ -124,7 +124,7 @@ describe('a large plan and a peer of release 0.4.0', () => {
     }
   });
 
-  it('the plan takes no locks just after such a promise', () => {
+  it('the plan takes no locks just after the owners have promised a view change to that peer', () => {
     const world = group();
     for (const name of VIEW.owners) world.ask(name, PREPARE, 'view.prepareOk');
     const call = world.commit('D', ITEMS, { timeoutMs: 10_000 });

@@ -59,21 +59,21 @@ const committed = outcomeOf(PLAN, ID, [5]);
 const aborted = outcomeOf(PLAN, ID, null);
 
 describe('Leader', () => {
-  it('commits what all have agreed to that it hears of: that may be known already', () => {
+  it('commits if all cells of its majority have voted yes', () => {
     const world = begin();
     const ask = world.take('B', 'transaction.claim');
     ask.answer(promise(ask, 1, 2));
     expect(proposed(world).outcome).to.deep.equal(committed);
   });
 
-  it('aborts what one of them has refused', () => {
+  it('aborts if one cell of its majority has voted no', () => {
     const world = begin();
     const ask = world.take('B', 'transaction.claim');
     ask.answer(promise(ask, 1, null));
     expect(proposed(world).outcome).to.deep.equal(aborted);
   });
 
-  it('takes what the home has accepted, whatever the votes are', () => {
+  it('proposes the outcome that the home has accepted, regardless of the votes', () => {
     const world = begin();
     const ask = world.take('B', 'transaction.claim');
     ask.answer(promise(ask, 1, 2, { ballot: null, outcome: aborted }));
@@ -90,7 +90,7 @@ describe('Leader', () => {
     expect(world.waitFor('B', 'transaction.claim').payload.ballot.counter).to.equal(2);
   });
 
-  it('asks those who own the cells by now', () => {
+  it('claims from the owners of a newer view', () => {
     const world = begin();
     const ask = world.take('B', 'transaction.claim');
     const view = viewOf(4, 'D B E', [4, 1, 4]);
@@ -108,7 +108,7 @@ describe('Leader', () => {
     expect(world.take('D', 'transaction.accept').payload.end.outcome.isCommitted).to.equal(true);
   });
 
-  it('gives way to a higher ballot, and comes back above it after a pause', () => {
+  it('yields to a higher ballot, and retries above it after a pause', () => {
     const world = begin();
     for (const peer of ['B', 'C']) {
       const { answer } = world.take(peer, 'transaction.claim');
@@ -121,7 +121,7 @@ describe('Leader', () => {
     expect(world.nowMs - sinceMs).to.be.above(50);
   });
 
-  it('tells what others know already, whatever the votes are', () => {
+  it('announces an outcome that another owner already knows, regardless of the votes', () => {
     const world = begin();
     const { answer } = world.take('B', 'transaction.claim');
     answer({ type: 'transaction.ended', outcome: aborted });
@@ -129,7 +129,7 @@ describe('Leader', () => {
     expect(world.take('C', 'transaction.decide').payload.outcome).to.deep.equal(aborted);
   });
 
-  it('forgets a transaction that somebody knows to be settled, and decides nothing', () => {
+  it('forgets a transaction that another owner reports as settled, and decides nothing', () => {
     const world = begin();
     world.take('B', 'transaction.claim').answer({ type: 'transaction.settled' });
     world.run(1);
@@ -138,8 +138,8 @@ describe('Leader', () => {
   });
 });
 
-describe('what a leader hears', () => {
-  it('was accepted last by the highest ballot, whoever tells it first', () => {
+describe('a leader that evaluates the answers to its claim', () => {
+  it('proposes the accepted outcome with the highest ballot, not the first one that it hears', () => {
     const world = orphaned();
     const end = { ballot: ballotOf(1, 'Q'), outcome: aborted };
     const accept = { type: 'transaction.accept', id: ID, plan: PLAN, end } as const;
@@ -150,7 +150,7 @@ describe('what a leader hears', () => {
     expect(world.take('B', 'transaction.accept').payload.end.outcome).to.deep.equal(committed);
   });
 
-  it('is no majority when cells of two epochs say it together', () => {
+  it('does not combine cells of two epochs into a majority', () => {
     const world = orphaned();
     const ask = world.waitFor('B', 'transaction.claim');
     const newer = [{ slots: FIRST_SLOT, view: viewOf(4, 'D B E', [4, 1, 4]) }];

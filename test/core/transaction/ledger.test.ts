@@ -15,7 +15,7 @@ function overOf(ledger: SettledLedger, incarnation = 1): number[] {
 }
 
 describe('SettledLedger', () => {
-  it('takes for settled what is below the floor, and what was named above it', () => {
+  it('treats counters below the floor, and those listed above it, as settled', () => {
     const ledger = new SettledLedger();
     expect(overOf(ledger)).to.deep.equal([]);
     ledger.note(settled(3, [5, 7]));
@@ -24,20 +24,20 @@ describe('SettledLedger', () => {
     expect(overOf(ledger)).to.deep.equal([1, 2, 3, 4, 5, 7]);
   });
 
-  it('never lowers a floor, however late an older one comes', () => {
+  it('does not lower its floor for a late, older notice', () => {
     const ledger = new SettledLedger([settled(6)]);
     expect(ledger.note(settled(3, [4]))).to.equal(false);
     expect(overOf(ledger)).to.deep.equal([1, 2, 3, 4, 5]);
   });
 
-  it('tells the runs of a manager apart, and managers', () => {
+  it('keeps separate floors for each manager and each run', () => {
     const ledger = new SettledLedger([settled(4, [], 2)]);
     expect(overOf(ledger, 1)).to.deep.equal([]);
     expect(overOf(ledger, 2)).to.deep.equal([1, 2, 3]);
     expect(ledger.isSettled(idOf(1, 'another', 2))).to.equal(false);
   });
 
-  it('knows which runs are former ones by whatever it has heard of later ones', () => {
+  it('marks a run as former once it has seen a later one, without settling its transactions', () => {
     const ledger = new SettledLedger([settled(4, [], 2)]);
     expect(ledger.isFormer(idOf(9, MANAGER, 1))).to.equal(true);
     expect(ledger.isFormer(idOf(9, MANAGER, 2))).to.equal(false);
@@ -48,7 +48,7 @@ describe('SettledLedger', () => {
     expect(ledger.isSettled(idOf(9, MANAGER, 2)), 'that does not end them').to.equal(false);
   });
 
-  it('writes what is news, once, and is the same again when it is read', () => {
+  it('writes each change once, and is restored from its records', () => {
     const ledger = new SettledLedger();
     ledger.note(settled(3, [5]));
     ledger.note(settled(3, [7]));
@@ -65,7 +65,7 @@ describe('SettledLedger', () => {
     expect(again.takeChanges(), 'that is written already').to.deep.equal([]);
   });
 
-  it('forgets the runs that it has heard of least lately, and their records', () => {
+  it('evicts the least recently updated run at its limit, and deletes its record', () => {
     const ledger = new SettledLedger();
     const note = (i: number, floor: number): void => {
       ledger.note({ manager: `m${i}` as PeerId, incarnation: 1, floor, settled: [] });

@@ -31,7 +31,7 @@ function accept(world: HandmadeReplicas, owners = ['A', 'B']): boolean[] {
 }
 
 describe('TransactionManager', () => {
-  it('asks all owners at once, and is done when all of them agree', () => {
+  it('sends the prepare to all owners at once, and commits when all vote yes', () => {
     const world = manager();
     const call = world.commit('X', [over4]);
     const prepare = prepared(world);
@@ -65,7 +65,7 @@ describe('TransactionManager', () => {
     expect(commitWithoutC(6).isAwaited).to.equal(true);
   });
 
-  it('is refused at once by most owners', () => {
+  it('aborts at once when a majority votes no', () => {
     const world = manager();
     const call = world.commit('X', [over4]);
     const prepare = prepared(world);
@@ -75,7 +75,7 @@ describe('TransactionManager', () => {
     expect(call.result).to.deep.equal({ type: 'conflict', id: prepare.id, isMixed: false });
   });
 
-  it('has the home accept what most owners say when they do not agree', () => {
+  it('asks the home to accept the outcome of the majority when the votes differ', () => {
     const world = manager();
     const call = world.commit('X', [over4]);
     vote(world, prepared(world), [4, 4, null]);
@@ -84,7 +84,7 @@ describe('TransactionManager', () => {
     expect(call.result?.type).to.equal('committed');
   });
 
-  it('has those who agreed refuse, too, when half of the owners have', () => {
+  it('asks the owners that voted yes to withdraw when half have voted no', () => {
     const view = viewOf(3, 'A B C D');
     const world = new HandmadeReplicas({ degree: 4 }).add('X', { slots: [slotRecord(0, view)] });
     const call = world.commit('X', [{ ...over4, key: world.keyIn(0) }]);
@@ -102,7 +102,7 @@ describe('TransactionManager', () => {
     expect(call.result?.type).to.equal('conflict');
   });
 
-  it('waits a moment for the last vote, and not at all for an owner that is gone', () => {
+  it('waits briefly for the last vote, but not for an owner that is gone', () => {
     const timeOf = (isGone: boolean): number => {
       const world = manager();
       if (isGone) world.add('C').crash('C');
@@ -117,7 +117,7 @@ describe('TransactionManager', () => {
     expect(timeOf(false)).to.be.within(20, 60);
   });
 
-  it('leads when the home has promised that to somebody else already', () => {
+  it('leads with its own ballot when the home has promised a higher one', () => {
     const world = manager();
     const call = world.commit('X', [over4]);
     vote(world, prepared(world), [4, 4, null]);
@@ -130,7 +130,7 @@ describe('TransactionManager', () => {
     expect(call.result).to.equal(null);
   });
 
-  it('asks those again whose votes do not come, later each time', () => {
+  it('repeats the prepare with backoff to owners that have not voted', () => {
     const world = manager();
     world.commit('X', [over4], { timeoutMs: 10_000 });
     vote(world, prepared(world), [4]);
@@ -144,7 +144,7 @@ describe('TransactionManager', () => {
     expect(world.takeAll('B', 'transaction.prepare')).to.have.length(1);
   });
 
-  it('ends by leading what takes too long, and never by itself', () => {
+  it('claims a transaction whose votes are overdue, instead of aborting it alone', () => {
     const world = manager();
     const call = world.commit('X', [over4], { timeoutMs: 4_000 });
     vote(world, prepared(world), [4]);
@@ -152,7 +152,7 @@ describe('TransactionManager', () => {
     expect(call.result).to.equal(null);
   });
 
-  it('does not know what became of it when the owners are gone, and says who may tell later', () => {
+  it('reports unknown, and the peers to ask later, when no owner answers', () => {
     const world = manager();
     const call = world.commit('X', [over4], { timeoutMs: 2_000 });
     const { id } = prepared(world);
@@ -160,7 +160,7 @@ describe('TransactionManager', () => {
     expect(call.result).to.deep.equal({ type: 'unknown', id, managers: ['A', 'B', 'C'] });
   });
 
-  it('gives up what others have ended and forgotten while it was cut off', () => {
+  it('reports unknown and stops when the owners have already settled the transaction', () => {
     const world = manager();
     const call = world.commit('X', [over4], { timeoutMs: 10_000 });
     const { id } = prepared(world);
@@ -172,7 +172,7 @@ describe('TransactionManager', () => {
     expect(world.takeAll('A', 'transaction.claim'), 'more of it').to.deep.equal([]);
   });
 
-  it('forgets what was settled before one that others have ended', () => {
+  it('reports a later transaction as settled once the owners have settled the earlier one', () => {
     const world = manager();
     world.commit('X', [over4], { timeoutMs: 10_000 });
     prepared(world);
@@ -186,7 +186,7 @@ describe('TransactionManager', () => {
     world.ask('X', question, 'transaction.settled');
   });
 
-  it('learns newer views from a participant, and ends what named an old one at once', () => {
+  it('adopts a newer view from a participant, and claims the transaction there at once', () => {
     const world = manager();
     world.commit('X', [over4]);
     const { id } = prepared(world);
@@ -198,7 +198,7 @@ describe('TransactionManager', () => {
     expect(world.epoch('X', 0)).to.equal(4);
   });
 
-  it('takes no notice of votes for what is over, or never was, or of others’ cells', () => {
+  it('ignores votes for ended or unknown transactions, and for cells of other owners', () => {
     const world = manager();
     const call = world.commit('X', [over4]);
     const prepare = prepared(world);

@@ -28,8 +28,8 @@ function afterChange(tell: (world: HandmadeReplicas, owner: string) => void): Ha
   return world;
 }
 
-describe('whoever becomes an owner', () => {
-  it('has agreed to what the owners before it have agreed to, for whoever leads', () => {
+describe('a new owner', () => {
+  it('answers a claim with the yes vote that it has inherited', () => {
     const plan = planOf([BEFORE], [{ key: KEY, base: 4 }]);
     const world = afterChange((among, owner) => among.throwAt(owner, prepareOf(ID, plan), MANAGER));
     const claim = { type: 'transaction.claim', id: ID, plan, ballot: ballotOf(1, 'B') } as const;
@@ -37,7 +37,7 @@ describe('whoever becomes an owner', () => {
     expect(cells).to.deep.equal([{ epoch: 4, votes: [voteOf([2], 4)] }]);
   });
 
-  it('votes on nothing that the owners before it know to be settled', () => {
+  it('does not vote on a transaction that the former owners knew as settled', () => {
     const { manager, incarnation, counter } = ID;
     const of = { manager, incarnation, floor: 1, settled: [counter] };
     const world = afterChange((among, owner) =>

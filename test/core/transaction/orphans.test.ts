@@ -24,7 +24,7 @@ function abortAndForget(world: HandmadeReplicas, id: TransactionId): void {
 describe('Orphans', () => {
   const stubs = restoredStubs();
 
-  it('learns from a link that is older than the join that a former run of its peer is over', () => {
+  it('learns that an earlier run of a peer is over from a link that opened before the join', () => {
     const sim = grow(1, { seed: 1, slotCount: 4 });
     const contact = sim.livePeers[0]!;
     const former = { ...idOf(1), manager: contact.id, incarnation: contact.incarnation };
@@ -42,7 +42,7 @@ describe('Orphans', () => {
     expect([...ledgers].map(ledger => ledger.isFormer(former))).to.deep.equal([true, true]);
   });
 
-  it('has a manager that has come back end what it began, though it has forgotten it', () => {
+  it('makes a restarted manager claim a transaction of its earlier run', () => {
     const world = firstOwner(VIEW).add('M');
     world.throwAt('X', prepareOf(idOf(1), plan()), 'M');
     world.restart('M');
@@ -50,7 +50,7 @@ describe('Orphans', () => {
     expect([from, payload.id]).to.deep.equal(['M', idOf(1)]);
   });
 
-  it('does not take the time that a lock lay in the store for that of a commit', () => {
+  it('does not count the age of a lock from the store as commit time', () => {
     const world = firstOwner(VIEW);
     const id = idOf(1);
     world.restart('X', [], partOf(id, plan()));
@@ -59,7 +59,7 @@ describe('Orphans', () => {
     expect(world.waitFor('M', 'transaction.resolve').payload.id).to.deep.equal(idOf(2));
   });
 
-  it('tells others soon how one ended whose manager is gone, however slow commits have been', () => {
+  it('forwards the outcome soon if the manager does not answer, however slow commits have been', () => {
     const world = firstOwner(VIEW);
     const decide = (counter: number): void => {
       const id = idOf(counter);
@@ -88,7 +88,7 @@ describe('Orphans', () => {
     expect(world.waitFor('B', 'transaction.claim').payload.id).to.deep.equal(idOf(2));
   });
 
-  it('asks those who decide one of an earlier release, and leads by its rules when none is there', () => {
+  it('asks the managers of a transaction of an earlier release, and leads by its rules if none answers', () => {
     const items = [{ key: empty.keyIn(0), group: 1 }, { key: empty.keyIn(1) }];
     const former = formerPlanOf([viewOf(3, 'D E F'), VIEW], items);
     const world = firstOwner(VIEW);

@@ -66,7 +66,7 @@ function decide(id: TransactionId, plan: Plan, counter: number | null): Transact
 const read = { type: 'replica.read' as const, key: KEY, replicas: [0], valueBytesMax: 1_000 };
 
 describe('Participant', () => {
-  it('votes for its own cells, and has written that before anybody hears of it', () => {
+  it('votes for its own cells, and stores the vote before it sends it', () => {
     const own = world();
     let writtenCount = 0;
     own.isLost = (_, __, { type }) => {
@@ -79,7 +79,7 @@ describe('Participant', () => {
     expect(writtenCount).to.equal(1);
   });
 
-  it('agrees to a write when nothing was written since it was read, also while it is behind', () => {
+  it('votes yes unless it has a version above the base of the item', () => {
     expect(ask(world(), idOf(1), planFor({ base: 9 }))).to.deep.equal(YES);
     expect(ask(world(), idOf(1), planFor({ base: 3 }))).to.deep.equal(NO);
     expect(ask(world(), idOf(1), planFor({ base: 3, op: 'read' }))).to.deep.equal(NO);
@@ -87,12 +87,12 @@ describe('Participant', () => {
     expect(ask(world(), idOf(1), blind)).to.deep.equal(YES);
   });
 
-  it('does not take a value for what was absent, whatever the counters say', () => {
+  it('votes no if it has a value for a key that was read as absent', () => {
     const plan = planFor({ base: 9, wasAbsent: true });
     expect(ask(world(), idOf(1), plan)).to.deep.equal(NO);
   });
 
-  it('counts a key that is not here from the floor of forgotten deletions', () => {
+  it('uses the floor of collected deletions as the counter of an absent key', () => {
     for (const floors of [{ collected: 7 }, { raised: 7 }]) {
       const low = world(floors, { items: [] });
       expect(ask(low, idOf(1), planFor({ base: 6 }))).to.deep.equal(NO);
@@ -100,7 +100,7 @@ describe('Participant', () => {
     }
   });
 
-  it('votes once: asked again it says the same, whatever has become of the item', () => {
+  it('repeats its no vote even after the conflicting lock is released', () => {
     const own = world();
     const [first, second] = [planFor({}, 1), planFor()];
     expect(ask(own, idOf(1), first)).to.deep.equal(YES);
@@ -109,7 +109,7 @@ describe('Participant', () => {
     expect(ask(own, idOf(2), second), 'nobody is in its way now').to.deep.equal(NO);
   });
 
-  it('says the same after a crash, and what it had locked is locked', () => {
+  it('keeps its vote, its lock and the value over a restart', () => {
     const own = world();
     ask(own, idOf(1), planFor({}, 1));
     own.restart('X');
@@ -119,7 +119,7 @@ describe('Participant', () => {
     expect(own.keeper('X').items.get(KEY)?.value).to.deep.equal(valueOf(idOf(1)));
   });
 
-  it('does not vote again where its vote is lost, nor in that epoch at all', () => {
+  it('stops voting in the epoch when a vote record is damaged', () => {
     const own = world();
     ask(own, idOf(1), planFor());
     own.restart('X', [{ table: 'transactions', key: 'part 1 1 M' }]);
@@ -128,7 +128,7 @@ describe('Participant', () => {
     expect(own.cells('X', 0)).to.equal('l--');
   });
 
-  it('votes in no epoch in which it may have voted, and does not know on what', () => {
+  it('votes on no new transaction in the epoch after it has lost unidentified records', () => {
     const own = world();
     ask(own, idOf(1), planFor());
     own.restart('X', [{ table: 'transactions', key: null }]);
@@ -137,7 +137,7 @@ describe('Participant', () => {
     expect(ask(own, idOf(1), planFor()), 'that one it knows').to.deep.equal(YES);
   });
 
-  it('does not vote in an epoch that is over, and tells the manager which there is', () => {
+  it('does not vote in an older epoch, and sends the current view to the manager', () => {
     const own = world({ view: NEXT } as never, {
       slots: [slotRecord(0, NEXT, { cells: { 0: 'holding' } })],
     });
@@ -147,7 +147,7 @@ describe('Participant', () => {
     ]);
   });
 
-  it('does not vote for a cell that is frozen, learning or another’s', () => {
+  it('does not vote for a cell that is frozen, learning or not its own', () => {
     for (const parts of [FROZEN, { cells: { 0: 'learning' } }, { cells: {} }] as const) {
       expect(ask(world(parts), idOf(1), planFor())).to.equal(null);
     }
@@ -155,7 +155,7 @@ describe('Participant', () => {
     expect(ask(world(), idOf(1), elsewhere)).to.equal(null);
   });
 
-  it('has those wait who go before whoever is in their way, and refuses the others', () => {
+  it('queues a transaction with priority over the lock holder, and refuses the others', () => {
     const own = world();
     const plans = [planFor({}, 1), planFor({}, 0), planFor({}, 2)];
     ask(own, idOf(1), plans[0]!);
@@ -165,7 +165,7 @@ describe('Participant', () => {
     expect(said(own, idOf(3))).to.deep.equal(YES);
   });
 
-  it('refuses further readers while the note of a merge waits for their key', () => {
+  it('refuses further readers while an urgent write, as of a merge, waits for their key', () => {
     const own = world();
     const reading = planFor({ op: 'read' });
     expect(ask(own, idOf(1), reading)).to.deep.equal(YES);
@@ -173,7 +173,7 @@ describe('Participant', () => {
     expect(ask(own, idOf(4), reading)).to.deep.equal(NO);
   });
 
-  it('refuses what half of the cells have refused, and frees it for others', () => {
+  it('withdraws its yes vote permanently on request, and passes the lock on', () => {
     const own = world();
     const plans = [planFor({}, 1), planFor({}, 2)];
     ask(own, idOf(1), plans[0]!);
@@ -188,7 +188,7 @@ describe('Participant', () => {
     expect(ask(own, idOf(1), plans[0]!), 'for good').to.deep.equal(NO);
   });
 
-  it('keeps its word in a later epoch: new cells may have been made of it', () => {
+  it('does not withdraw a vote in a later epoch, where new cells may have inherited it', () => {
     const own = world();
     ask(own, idOf(1), planFor());
     own.tellChosen('X', NEXT, VIEW);
@@ -196,7 +196,7 @@ describe('Participant', () => {
     expect(own.keeper('X').parts.locks.isWriteLocked(KEY)).to.equal(true);
   });
 
-  it('refuses who has waited when the item was written meanwhile', () => {
+  it('refuses a waiting transaction if the item was written meanwhile', () => {
     const own = world();
     ask(own, idOf(1), planFor({}, 1));
     expect(ask(own, idOf(3), planFor({}, 2))).to.equal(null);
@@ -204,7 +204,7 @@ describe('Participant', () => {
     expect(said(own, idOf(3))).to.deep.equal(NO);
   });
 
-  it('forgets who waits for a lock when that one is decided elsewhere', () => {
+  it('drops a waiting transaction that is decided elsewhere', () => {
     const own = world();
     ask(own, idOf(1), planFor({}, 1));
     ask(own, idOf(3), planFor({}, 2));
@@ -214,7 +214,7 @@ describe('Participant', () => {
     expect(ask(own, idOf(4), planFor()), 'nothing is locked').to.deep.equal(YES);
   });
 
-  it('has what was committed before anybody reads again, and the lock is gone with that', () => {
+  it('holds a read of a locked key, and answers it with the committed value', () => {
     const own = world();
     ask(own, idOf(1), planFor());
     expect(own.answers('X', { ...read, view: VIEW }), 'it may be committed, or not').to.equal(
@@ -226,7 +226,7 @@ describe('Participant', () => {
     expect(answers[0]).to.deep.include({ value: valueOf(idOf(1)), version: versionOf(5, 'M') });
   });
 
-  it('does what was decided as a frozen cell, and says so only when it is active again', () => {
+  it('applies a decision in a frozen cell, but acknowledges it only when the cell is active', () => {
     const own = world();
     ask(own, idOf(1), planFor());
     const groups = [{ slots: FIRST_SLOT, view: VIEW, proposal: FROZEN.accepted.proposal }];
@@ -250,7 +250,7 @@ describe('Participant', () => {
     expect(own.storedItem('X', KEY)).to.deep.equal(item);
   });
 
-  it('fetches such a value after a restart, and says so when it has it', () => {
+  it('fetches a committed value that it had voted against after a restart, and then acknowledges', () => {
     const own = world();
     const plan = planFor({ base: 3 });
     expect(ask(own, idOf(1), plan)).to.deep.equal(NO);
@@ -263,7 +263,7 @@ describe('Participant', () => {
     expect(own.storedItem('X', KEY)).to.deep.equal(item);
   });
 
-  it('acknowledges a commit that it had no part in when it can remember it, also after a restart', () => {
+  it('acknowledges a commit that it did not vote on only with its plan, and remembers it over a restart', () => {
     const own = world({}, { items: [itemOf(KEY, 5, 'M')] });
     const [id, plan] = [idOf(1), planFor()];
     const told = decide(id, plan, 5);
@@ -275,7 +275,7 @@ describe('Participant', () => {
     expect(own.ask('X', known, 'transaction.knownOk').committed).to.deep.equal(told.outcome);
   });
 
-  it('locks nothing for a transaction that is over', () => {
+  it('takes no lock for a transaction that is decided or settled', () => {
     const own = world();
     own.ask('X', decide(idOf(1), planFor(), null), 'transaction.decideOk');
     expect(ask(own, idOf(1), planFor())).to.equal(null);
@@ -303,7 +303,7 @@ describe('Participant', () => {
     expect(own.takeAll('M', 'transaction.resolve'), 'nobody needs to be asked').to.have.length(0);
   });
 
-  it('knows of no agreement to a transaction that was aborted, whether it had voted or not', () => {
+  it('reports an aborted transaction as not known, whether it had voted or not', () => {
     const own = world();
     const isKnown = (id: TransactionId): boolean => {
       const known = { type: 'transaction.known', id, item: 0, key: KEY } as const;
@@ -319,14 +319,14 @@ describe('Participant', () => {
     expect(isKnown(idOf(3)), 'committed').to.equal(true);
   });
 
-  it('locks nothing for a run of a manager that is over', () => {
+  it('takes no lock for an earlier run of a manager', () => {
     const own = world();
     expect(ask(own, idOf(1, 'M', 2), planFor())).to.not.equal(null);
     own.ask('X', decide(idOf(1, 'M', 2), planFor(), null), 'transaction.decideOk');
     expect(ask(own, idOf(7, 'M', 1), planFor())).to.equal(null);
   });
 
-  it('asks the manager how the transaction ended whose lock is old', () => {
+  it('asks the manager for the outcome when a lock is old', () => {
     const own = world();
     const plan = planFor();
     own.throwAt('X', prepareOf(idOf(1), plan), 'M');
@@ -342,7 +342,7 @@ describe('Participant', () => {
     expect(said.version).to.deep.equal(versionOf(5, 'M'));
   });
 
-  it('ends it in the place of a manager that is gone, one owner after the other', () => {
+  it('takes over from a manager that is gone, after a delay by its position in the view', () => {
     const timeOf = (owners: string): number => {
       const view = viewOf(3, owners);
       const cells = { [view.owners.indexOf('X' as PeerId)]: 'holding' } as const;
@@ -357,7 +357,7 @@ describe('Participant', () => {
     expect(timeOf('B C X')).to.be.within(1_100, 1_300);
   });
 
-  it('takes no notice of a plan for groups of another size', () => {
+  it('ignores a plan with views of another degree', () => {
     const own = world();
     expect(ask(own, idOf(1), planOf([viewOf(3, 'X B C D')], [{ key: KEY }]))).to.equal(null);
     expect(own.count('view.strangeSlot')).to.equal(1);

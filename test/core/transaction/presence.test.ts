@@ -57,7 +57,7 @@ describe('a read that only asks whether a key has a value', () => {
     expect(isCommitted(locked(DELETE), INSERT)).to.equal(false);
   });
 
-  it('locks the key against deletions alone, also after a restart', () => {
+  it('locks the key only against deletions, also after a restart', () => {
     for (const items of [EDIT, DELETE]) {
       const world = locked(INSERT);
       for (const name of VIEW.owners) world.restart(name);

@@ -53,7 +53,7 @@ describe('the room in a partition', () => {
   const x: Write = [`${ROOM}x`, 1];
   const y: Write = [`${ROOM}y`, 1];
 
-  it('is for so many items, whatever else is written with them', () => {
+  it('is limited to PARTITION_ITEMS_MAX items after all writes of the plan', () => {
     expect(roomFor(last, [x])).to.deep.equal([true]);
     expect(roomFor(last, [x, y])).to.deep.equal([false, false]);
     expect(roomFor(full, [x, ['x', 1]])).to.deep.equal([false, true]);
@@ -65,14 +65,14 @@ describe('the room in a partition', () => {
     expect(roomFor(last, [x, y], { isSeparate: true })).to.deep.equal([true, false]);
   });
 
-  it('is for so many bytes; what is too large already may become smaller', () => {
+  it('is limited to PARTITION_BYTES_MAX, but an oversized partition may shrink', () => {
     const held = { count: 16, bytes: PARTITION_BYTES_MAX / 16 };
     expect(roomFor(held, [x])).to.deep.equal([false]);
     expect(roomFor(held, [[`${ROOM}00007`, 1]])).to.deep.equal([true]);
     expect(roomFor(held, [[`${ROOM}00007`, null]])).to.deep.equal([true]);
   });
 
-  it('does not matter to sets, nor to what another network brings along', () => {
+  it('is not limited for sets, or for writes of a merge', () => {
     const set = setKey('tags');
     const element = elementKey(set, Uint8Array.of(1));
     expect(roomFor({ ...full, partition: set }, [[element, 1]])).to.deep.equal([true]);

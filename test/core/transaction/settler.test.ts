@@ -29,7 +29,7 @@ describe('Settler', () => {
 
   const isSettled = (world: HandmadeReplicas): boolean => traces(world).at(-1)?.isSettled ?? false;
 
-  it('is done when all cells have done it in one epoch, and has everybody forget it then', () => {
+  it('settles when all cells of one epoch have acknowledged, and then sends transaction.forget', () => {
     const { world, floor } = committed();
     expect(floor()).to.equal(1);
     acknowledge(world);
@@ -45,7 +45,7 @@ describe('Settler', () => {
     expect(world.transactions('X').isIdle).to.equal(true);
   });
 
-  it('tells whoever has not done it again and again', () => {
+  it('repeats the decision only to owners that have not applied it', () => {
     const { world } = committed();
     world.take('A', 'transaction.decide').answer({
       type: 'transaction.decideOk',
@@ -59,7 +59,7 @@ describe('Settler', () => {
     expect(world.takeAll('A', 'transaction.decide')).to.deep.equal([]);
   });
 
-  it('looks for an owner that is gone once for all transactions, until it is there again', () => {
+  it('sends no further decisions to an owner that is gone, until it returns', () => {
     const { world } = committed();
     world.gone.add('C');
     world.take('C', 'transaction.decide').answer(null);
@@ -73,7 +73,7 @@ describe('Settler', () => {
     world.waitFor('C', 'transaction.decide');
   });
 
-  it('has nobody wait for the answer of an owner that is gone', () => {
+  it('retries the other owners without waiting for one that is gone', () => {
     const { world } = committed();
     world.gone.add('C');
     for (const peer of ['A', 'B']) {
@@ -84,7 +84,7 @@ describe('Settler', () => {
     expect(world.takeAll('C', 'transaction.decide'), 'the first one is open').to.have.length(1);
   });
 
-  it('tells who asks that a transaction is over, though an older one is not', () => {
+  it('reports a transaction as settled although an older one is still open', () => {
     const { world, floor } = committed();
     for (const peer of OWNERS) world.take(peer, 'transaction.decide');
     world.commit('X', [{ ...over4, base: 5 }]);
@@ -98,7 +98,7 @@ describe('Settler', () => {
     world.ask('X', resolve, 'transaction.settled');
   });
 
-  it('asks for newer views those who have the slots that are not done', () => {
+  it('looks for newer views only of slots with missing acknowledgements', () => {
     const world = new HandmadeReplicas();
     world.add('X', { range: [0, 0], slots: [0, 1].map(slot => slotRecord(slot, VIEW)) });
     world.commit('X', [over4, { ...over4, key: world.keyIn(1) }]);
@@ -126,20 +126,20 @@ describe('Settler', () => {
     for (const key of asked) expect(ofSecond).to.include(key);
   });
 
-  it('is not done by cells in different epochs: who became an owner between may have a lock', () => {
+  it('does not settle with acknowledgements from different epochs', () => {
     const { world } = committed();
     acknowledge(world, [3, 3, 4]);
     expect(isSettled(world)).to.equal(false);
   });
 
-  it('believes nobody what another’s cell has done', () => {
+  it('ignores an acknowledgement for cells that its sender does not own', () => {
     const { world } = committed();
     const done = [{ item: 0, epoch: 3, replicas: [0, 1, 2] }];
     world.take('A', 'transaction.decide').answer({ type: 'transaction.decideOk', done });
     expect(isSettled(world)).to.equal(false);
   });
 
-  it('tells the owners of newer views, and waits for all of them', () => {
+  it('sends the decision to the owners of a newer view, and waits for all of them', () => {
     const { world } = committed();
     for (const peer of OWNERS) world.take(peer, 'transaction.decide').answer(null);
     const view = viewOf(4, 'A B D', [1, 1, 4]);
@@ -153,7 +153,7 @@ describe('Settler', () => {
     expect(isSettled(world)).to.equal(true);
   });
 
-  it('leaves it at that when somebody knows that it is over everywhere', () => {
+  it('settles when one owner reports the transaction as settled', () => {
     const { world, floor } = committed();
     world.take('B', 'transaction.decide').answer({ type: 'transaction.settled' });
     expect(isSettled(world)).to.equal(true);

@@ -53,7 +53,7 @@ function outcomeAt(world: HandmadeReplicas, name: string, id: TransactionId): st
 }
 
 describe('transactions that share a plan', () => {
-  it('commit with the messages of one, and each is a commit of its own for observers', () => {
+  it('commit with one prepare for each owner, and are separate commits for observers', () => {
     const { world, sent } = group();
     const calls = world.commitTogether('D', [
       [write(0), write(1)],
@@ -158,7 +158,7 @@ describe('transactions that share a plan', () => {
     expect(sent('prepare')).to.equal(6);
   });
 
-  it('each have an outcome of their own, also after the manager and the owners have restarted', () => {
+  it('each have their own outcome, also after the manager crashes and the owners restart', () => {
     const { world } = group();
     world.isLost = (_, __, { type }) => type !== 'transaction.prepare';
     const calls = world.commitTogether('D', [[write(0, 3)], [write(1)]], { timeoutMs: 3_000 });
@@ -181,7 +181,7 @@ describe('transactions that share a plan', () => {
 });
 
 describe('Foreground', () => {
-  it('reports the small transactions of other managers with votes on large plans, for a while', () => {
+  it('flags a large plan for a while after another manager has sent a small transaction', () => {
     const plan = (peer: string, rowCount: number): Plan => {
       const made = planOf([VIEW], [{ key: 'a', rowCount }]);
       return { ...made, by: { ...made.by, peer: peer as PeerId } };

@@ -41,7 +41,7 @@ async function costOfPut(roles: readonly ('member' | 'always-on')[], factor: num
 describe('a commit beside a slow owner, which still gets the value,', () => {
   const members = ['member', 'member', 'member', 'member'] as const;
 
-  it('takes two round trips of the others', async () => {
+  it('takes two round trips to the fast owners', async () => {
     expect(await costOfPut(members, 8)).to.deep.equal({ trips: 2, isProposed: true });
   });
 
@@ -49,7 +49,7 @@ describe('a commit beside a slow owner, which still gets the value,', () => {
     expect(await costOfPut(members, 1.4)).to.deep.equal({ trips: 1, isProposed: false });
   });
 
-  it('takes no round trip at an always-on peer', async () => {
+  it('takes no round trip if the writer is an always-on peer', async () => {
     expect((await costOfPut(['always-on', 'member'], 8))?.trips).to.equal(0);
   });
 });

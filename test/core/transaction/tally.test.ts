@@ -30,7 +30,7 @@ describe('VoteTally', () => {
   const plan = planOf([VIEW], [{ key: 'k', base: 4 }]);
   const blind = planOf([VIEW], [{ key: 'k', op: 'blind' }]);
 
-  it('commits at once what all have agreed to, and aborts what most have refused', () => {
+  it('decides a commit if all cells vote yes, and an abort if a majority votes no', () => {
     expect(tallyOf(plan, [4, 4, 2]).decided).to.equal(null);
     expect(tallyOf(plan, [4, 4, 2, 4]).decided?.items).to.deep.equal([
       { key: 'k', version: versionOf(5, 'M') },
@@ -40,14 +40,14 @@ describe('VoteTally', () => {
     expect(tallyOf(plan, [null, null, null]).decided?.isCommitted).to.equal(false);
   });
 
-  it('wants a commit that most agree to, and an abort when they cannot any more', () => {
+  it('proposes a commit if a majority votes yes, and an abort once that is impossible', () => {
     expect(tallyOf(plan, [4, 4]).wanted).to.equal(null);
     expect(tallyOf(plan, [4, 4, 4]).wanted?.isCommitted).to.equal(true);
     expect(tallyOf(plan, [4, 4, null]).wanted).to.equal(null);
     expect(tallyOf(plan, [4, null, null]).wanted?.isCommitted).to.equal(false);
   });
 
-  it('has a blind write come after what all have, which must be the same', () => {
+  it('decides a blind write only if all counters are equal, and otherwise proposes by the majority', () => {
     expect(tallyOf(blind, [4, 4, 4, 4]).decided?.items[0]?.version?.counter).to.equal(5);
     const mixed = tallyOf(blind, [4, 3, 4, 4]);
     expect([mixed.decided, mixed.isMixed]).to.deep.equal([null, true]);
@@ -57,7 +57,7 @@ describe('VoteTally', () => {
     expect(tallyOf(blind, [4, null, null, null]).isMixed).to.equal(false);
   });
 
-  it('has everything of a transaction, or nothing', () => {
+  it('commits only if all items commit, and aborts if one aborts', () => {
     const two = planOf([VIEW, OTHER], [{ key: 'k' }, { key: 'l', group: 1 }]);
     expect(tallyOf(two, [0, 0, 0, 0], [0, 0, 0]).decided).to.equal(null);
     expect(tallyOf(two, [0, 0, 0, 0], [0, 0, 0, 0]).decided?.isCommitted).to.equal(true);
@@ -78,7 +78,7 @@ describe('VoteTally', () => {
     });
   });
 
-  it('is certain of a separate write once all cells have agreed, whatever the others get', () => {
+  it('is certain of a separate write once all its cells vote yes, while other writes are open', () => {
     const items = [{ key: 'k' }, { key: 'l' }];
     const two: Plan = { ...planOf([VIEW], items), isSeparate: true };
     const { decided } = tallyOf(two, [0, 0, 0, 0], [0, 0, 0, 0]);
@@ -87,13 +87,13 @@ describe('VoteTally', () => {
     expect(tallyOf(planOf([VIEW], items), [0, 0, 0, 0]).certain(0)).to.equal(null);
   });
 
-  it('names whoever the new version is said to be of', () => {
+  it('uses the writer that the plan names for the new version', () => {
     const tagged = planOf([VIEW], [{ key: 'k', base: 1, writer: '!tag' as PeerId }]);
     const { decided } = tallyOf(tagged, [1, 1, 1, 1]);
     expect(decided?.items[0]?.version).to.deep.equal(versionOf(2, '!tag'));
   });
 
-  it('decides as any leader does, however often cells are made of others meanwhile', () => {
+  it('decides the same outcome as any leader, also after new cells have inherited the votes', () => {
     const vote = fc.constantFrom(null, null, 4, 4, 4, 4, 4, 5, undefined);
     const arbitrary = fc.constantFrom(3, 4, 5).chain(degree =>
       fc.record({

@@ -125,7 +125,7 @@ describe('turns', () => {
       );
     }));
 
-  it('let puts wait in a moving line beyond the default timeout, and keep their order', () =>
+  it('let puts wait in a moving queue beyond the default timeout, and keep their order', () =>
     withRings({ count: 6, ...FAR }, async ([ring, ...others], sim) => {
       const slow = async (tx: Transaction) =>
         void (await Promise.all([increment(tx), sim.sleep(3_000)]));
@@ -138,7 +138,7 @@ describe('turns', () => {
       assert.equal(await ring.get('count'), 200);
     }));
 
-  it('do not count the wait in a moving line against the default timeout, but against one that is set', () =>
+  it('do not count the wait in a moving queue against the default timeout, but against an explicit one', () =>
     withRings({ count: 4, ...FAR }, async (rings, sim) => {
       // Two written keys rule out a chain.
       const both = (tx: Transaction) => Promise.all([increment(tx), increment(tx, 'other')]);
@@ -189,7 +189,7 @@ describe('turns', () => {
       assert.deepEqual([...stalled], [third.id]);
     }));
 
-  it('give way to a transaction that their own function awaits', () =>
+  it('yield to a transaction that their own function awaits', () =>
     withRings({ count: 4, ...FAR }, async ([holder, writer], sim) => {
       let innerMs = Infinity;
       const { ended } = await takeTurn(holder, writer, async () => {
@@ -235,7 +235,7 @@ describe('turns', () => {
       await assert.rejects(hanging, { code: 'timeout' });
     }));
 
-  it('go on when an owner leaves while transactions wait', () =>
+  it('serve all waiting transactions when an owner leaves', () =>
     withRings({ count: 8, ...FAR, settleMs: 15_000 }, async (rings, sim) => {
       const all = Promise.all(rings.slice(2).map(ring => add(ring)));
       await sim.sleep(350);
@@ -249,7 +249,7 @@ describe('turns beside release 0.4.0', () => {
   const SUM = async (tx: Transaction): Promise<void> =>
     tx.put('sum', (await tx.partition('rows').range()).entries.length);
 
-  it('let its callers through beside busy new ones, on keys and on ranges', () =>
+  it('let callers of that release commit beside busy new callers, on keys and on ranges', () =>
     withRings({ count: 4, ...FAR, coreOf }, async ([first, second, third], sim) => {
       const older = await sim.join({ ...JOIN, role: 'guest' });
       const fill = () => third.partition('rows').put(`${sim.nowMs % 7}`, sim.nowMs);
@@ -266,7 +266,7 @@ describe('turns beside release 0.4.0', () => {
       }
     }));
 
-  it('let a long new transaction through beside its busy callers', () =>
+  it('let a long new transaction commit beside busy callers of that release', () =>
     withRings({ count: 4, ...FAR, coreOf }, async ([ring], sim) => {
       const older = await sim.join({ ...JOIN, role: 'guest' });
       await beside(sim, [() => add(older)], () =>
@@ -274,7 +274,7 @@ describe('turns beside release 0.4.0', () => {
       );
     }));
 
-  it('are not awaited from its owners', () =>
+  it('are not awaited from owners of that release', () =>
     withRings(
       { count: 5, ...FAR, coreOf: olderCores('10975ca3', host => host.profile.role !== 'guest') },
       async (_, sim) => {
@@ -359,7 +359,7 @@ describe('a chain of transactions on one key', () => {
       assert.deepEqual([await ring.get('count'), await ring.get('other')], [5, 1]);
     }));
 
-  it('keeps the signal and the timeout of each call, and reports only what it has not written as unwritten', () =>
+  it('honours the signal and timeout of each call, and reports a conflict only for an unwritten call', () =>
     withRings(OPTIONS, async ([ring, other, third], sim) => {
       const codes = new Set<unknown>();
       for (let endMs = 500; endMs <= 900; endMs += 50) {

@@ -3,7 +3,7 @@ import { viewOf, type HandmadeReplicas } from '../../replication/handmade-replic
 import { ID, leading, PLAN, VIEW } from './handmade-former.ts';
 import { outcomeOf } from '../handmade-plans.ts';
 
-describe('the proof that a transaction cannot have been committed', () => {
+describe('the takeover of a transaction of an earlier release, after a view change,', () => {
   const NEXT = viewOf(4, 'X D E', [1, 4, 4]);
 
   /** B and C are gone for good, and D and E have their cells. */
@@ -16,7 +16,7 @@ describe('the proof that a transaction cannot have been committed', () => {
   const knows = (replicas: number[], isKnown: boolean, epoch = 4) =>
     ({ type: 'transaction.knownOk', epoch, replicas, isKnown }) as const;
 
-  it('is that most cells of a later epoch do not know it', () => {
+  it('presumes an abort if most cells of a later epoch do not know the transaction', () => {
     const world = alone();
     world.waitFor('D', 'transaction.known').answer(knows([1], false));
     world.take('E', 'transaction.known').answer(knows([2], false));
@@ -26,12 +26,12 @@ describe('the proof that a transaction cannot have been committed', () => {
   });
 
   for (const [what, answer] of [
-    ['one of them does', knows([2], true)],
-    ['one of them speaks of another epoch', knows([2], false, 3)],
-    ['one of them speaks for cells that are not its own', knows([0, 1], false)],
-    ['one of them is silent', null],
+    ['one of two new owners knows the transaction', knows([2], true)],
+    ['one of two new owners answers for another epoch', knows([2], false, 3)],
+    ['one of two new owners answers for cells that it does not own', knows([0, 1], false)],
+    ['one of two new owners does not answer', null],
   ] as const) {
-    it(`is none when ${what}`, () => {
+    it(`decides nothing when ${what}`, () => {
       const world = alone();
       world.waitFor('D', 'transaction.known').answer(knows([1], false));
       world.take('E', 'transaction.known').answer(answer);
@@ -40,7 +40,7 @@ describe('the proof that a transaction cannot have been committed', () => {
     });
   }
 
-  it('is that one of them was told so, though the others have locked it', () => {
+  it('aborts if one owner knows of the abort, although the others hold its locks', () => {
     const world = alone();
     world.waitFor('D', 'transaction.known').answer(knows([1], true));
     world.take('E', 'transaction.known').answer({ ...knows([2], false), isAborted: true });
@@ -48,7 +48,7 @@ describe('the proof that a transaction cannot have been committed', () => {
     expect(outcome).to.deep.equal(outcomeOf(PLAN, ID, null));
   });
 
-  it('is none against one that has applied it, however many do not know it', () => {
+  it('commits if one owner has applied the commit, although the others do not know it', () => {
     const world = alone(leading({ hasVoted: false }));
     const committed = outcomeOf(PLAN, ID, [5]);
     world.waitFor('D', 'transaction.known').answer(knows([1], false));
@@ -56,7 +56,7 @@ describe('the proof that a transaction cannot have been committed', () => {
     expect(world.waitFor('D', 'transaction.decide').payload.outcome).to.deep.equal(committed);
   });
 
-  it('is more than presumed when one of them was an owner then, and would know it to be settled', () => {
+  it('aborts definitely if an owner of the original epoch is among the cells that do not know it', () => {
     const world = leading();
     const view = viewOf(4, 'X B E', [1, 1, 4]);
     world.tellChosen('X', view, VIEW);
@@ -67,7 +67,7 @@ describe('the proof that a transaction cannot have been committed', () => {
     expect(outcome).to.deep.equal(outcomeOf(PLAN, ID, null));
   });
 
-  it('is asked for in the epoch that the owners are in by now', () => {
+  it('asks again in the current epoch when the owners have a newer view', () => {
     const world = alone();
     world.waitFor('D', 'transaction.known').answer(knows([1], false, 5));
     world.take('E', 'transaction.known').answer(knows([2], false, 5));
@@ -83,7 +83,7 @@ describe('the proof that a transaction cannot have been committed', () => {
     expect(outcome.isCommitted).to.equal(false);
   });
 
-  it('is not asked for in the epoch of the plan itself, whose cells may vote yet', () => {
+  it('does not send transaction.known while the epoch of the plan is still current', () => {
     const world = leading();
     for (const peer of ['B', 'C']) world.add(peer).crash(peer);
     world.run(8_000);

@@ -26,7 +26,7 @@ function proposed(votes: readonly Vote[]): (number | null)[] {
 }
 
 describe('FormerLeader', () => {
-  it('proposes what may be chosen, and *no* for the rest', () => {
+  it('proposes the votes that may have been chosen, and no for the rest', () => {
     const world = leading();
     const ask = world.take('B', 'transaction.lead');
     ask.answer(promise(ask, [{ ballot: null, votes: [voteOf([2], 3)] }]));
@@ -39,7 +39,7 @@ describe('FormerLeader', () => {
     expect(outcome).to.deep.equal(outcomeOf(PLAN, ID, [5]));
   });
 
-  it('takes of several proposals that were accepted the one of the highest ballot', () => {
+  it('proposes the accepted vote with the highest ballot', () => {
     const world = leading();
     const ask = world.take('B', 'transaction.lead');
     ask.answer(
@@ -55,7 +55,7 @@ describe('FormerLeader', () => {
     ]);
   });
 
-  it('decides nothing on its own word', () => {
+  it('decides nothing without a majority of promises, and retries', () => {
     const world = leading();
     world.take('B', 'transaction.lead').answer(null);
     world.run(1_600);
@@ -64,7 +64,7 @@ describe('FormerLeader', () => {
     expect(world.waitFor('B', 'transaction.lead').payload.ballot.counter).to.equal(2);
   });
 
-  it('gives way to a higher ballot, and comes back above it after a pause', () => {
+  it('yields to a higher ballot, and retries above it after a pause', () => {
     const world = leading();
     for (const peer of ['B', 'C']) {
       const highest = { promised: ballotOf(7, 'C'), accepted: [], outcome: null };
@@ -76,7 +76,7 @@ describe('FormerLeader', () => {
     expect(world.nowMs - sinceMs).to.be.above(50);
   });
 
-  it('tells what others know already, whatever the votes are', () => {
+  it('announces an outcome that another manager already knows, regardless of the votes', () => {
     const world = leading();
     const outcome = outcomeOf(PLAN, ID, null);
     const ask = world.take('B', 'transaction.lead');
@@ -85,7 +85,7 @@ describe('FormerLeader', () => {
     expect(world.take('C', 'transaction.decide').payload.outcome).to.deep.equal(outcome);
   });
 
-  it('forgets a transaction that somebody knows to be settled, and decides nothing', () => {
+  it('forgets a transaction that another manager reports as settled, and decides nothing', () => {
     const world = leading();
     world.take('B', 'transaction.lead').answer({ type: 'transaction.settled' });
     world.run(1);
@@ -93,7 +93,7 @@ describe('FormerLeader', () => {
     expect(world.transactions('X').leftovers()).to.deep.equal([]);
   });
 
-  it('does not count a promise of the first phase for the second, nor one that comes late', () => {
+  it('does not count a late promise as an acceptance', () => {
     const world = leading();
     const [first, second] = ['B', 'C'].map(peer => world.take(peer, 'transaction.lead'));
     first!.answer(promise(first!));

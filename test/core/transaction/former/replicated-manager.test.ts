@@ -46,7 +46,7 @@ function propose(ballot: Ballot, votes: Vote[]): TransactionPropose {
 }
 
 describe('ReplicatedManager', () => {
-  it('says to who leads what it had accepted, whoever it is', () => {
+  it('reports its accepted votes to each new leader', () => {
     const world = returned();
     for (const ballot of [ballotOf(1, 'B'), ballotOf(2, 'C')]) {
       const said = lead(world, ballot);
@@ -55,7 +55,7 @@ describe('ReplicatedManager', () => {
     }
   });
 
-  it('follows the highest ballot, and tells others whose that is', () => {
+  it('follows the highest ballot, and returns it to a leader with a lower one', () => {
     const world = returned();
     lead(world, ballotOf(2, 'B'));
     expect(lead(world, ballotOf(1, 'C'))).to.deep.include({
@@ -78,7 +78,7 @@ describe('ReplicatedManager', () => {
     expect(lead(world, ballotOf(3, 'C')).promised).to.deep.equal(ballotOf(4, 'B'));
   });
 
-  it('keeps what it has promised and accepted over the next crash', () => {
+  it('keeps its promise and accepted votes over a restart', () => {
     const world = returned();
     lead(world, ballotOf(2, 'B'));
     const votes = [voteOf([2], 4, 1)];
@@ -91,7 +91,7 @@ describe('ReplicatedManager', () => {
     ]);
   });
 
-  it('says nothing any more where its record is damaged', () => {
+  it('does not answer for a transaction whose record is damaged', () => {
     const world = returned();
     world.restart('X', [CASE]);
     const ballot = ballotOf(1, 'B');
@@ -100,7 +100,7 @@ describe('ReplicatedManager', () => {
     expect(world.answers('X', propose(ballot, []))).to.equal(false);
   });
 
-  it('has no part in transactions of a time of which it may have forgotten some', () => {
+  it('answers for no unknown transaction after it has lost unidentified records', () => {
     const world = returned();
     const accepts = (plan: Plan, counter: number): boolean => {
       const ballot = ballotOf(1, 'B');
@@ -115,7 +115,7 @@ describe('ReplicatedManager', () => {
     expect(accepts(PLAN, 5), 'one run later').to.equal(false);
   });
 
-  it('knows nothing any more of transactions of a network that it has left', () => {
+  it('deletes the transactions of a lineage that it has left', () => {
     const lineage = { foundedAtMs: 7, id: 'Z' as PeerId };
     const plan = formerPlanOf([{ ...viewOf(9, 'X B C'), lineage }], [{ key: empty.keyIn(0) }]);
     const world = returned({ ...partOf(ID, plan), ...caseOf(ID, plan) });
@@ -129,7 +129,7 @@ describe('ReplicatedManager', () => {
     ]);
   });
 
-  it('tells whoever asks how it ended, and accepts nothing against that', () => {
+  it('answers every request with the known outcome, also after a restart', () => {
     const world = returned();
     const outcome = outcomeOf(PLAN, ID, [1, 5]);
     world.ask('X', { type: 'transaction.decide', id: ID, outcome });
@@ -142,7 +142,7 @@ describe('ReplicatedManager', () => {
     expect(world.ask('X', asked, 'transaction.resolveOk').outcome).to.deep.equal(outcome);
   });
 
-  it('tells that also where its own vote was lost', () => {
+  it('reports the outcome even if its own vote record is damaged', () => {
     const outcome = outcomeOf(PLAN, ID, [1, 5]);
     const world = returned({ ...partOf(ID, PLAN), ...caseOf(ID, PLAN, { outcome }) });
     world.restart('X', [{ table: 'transactions', key: `part ${textOf(ID)}` }]);
@@ -150,7 +150,7 @@ describe('ReplicatedManager', () => {
     expect(world.ask('X', asked, 'transaction.resolveOk').outcome).to.deep.equal(outcome);
   });
 
-  it('forgets what is settled, and creates nothing of it again', () => {
+  it('forgets a settled transaction, and creates no record for later requests', () => {
     const world = returned();
     const of = { manager: ID.manager, incarnation: 1, floor: 2, settled: [] };
     world.ask('X', { type: 'transaction.forget', of });
@@ -171,7 +171,7 @@ describe('ReplicatedManager', () => {
     world.ask('X', { type: 'transaction.ask', id: ID }, 'transaction.settled');
   });
 
-  it('asks on the ring whether all is over when it had heard the end only', () => {
+  it('asks its successor whether a transaction is settled if it knows only the outcome', () => {
     const world = returned(caseOf(ID, null, { outcome: outcomeOf(PLAN, ID, null) }));
     world.follow('X', 'S');
     world.waitFor('S', 'transaction.ask').answer({ type: 'transaction.settled' });
@@ -179,13 +179,13 @@ describe('ReplicatedManager', () => {
     expect(world.transactions('X').leftovers()).to.deep.equal([]);
   });
 
-  it('ends what its store has left open at once', () => {
+  it('leads an open transaction from its store at once after a restart', () => {
     const world = returned();
     world.run(10);
     expect(world.takeAll('B', 'transaction.lead')).to.have.length(1);
   });
 
-  it('ends what another leader has left open, sooner when the manager seems to be gone', () => {
+  it('takes over from a silent leader, and sooner if the manager is gone', () => {
     const timeOf = (isGone: boolean): number => {
       const world = returned();
       if (isGone) world.add('M').crash('M');
@@ -198,14 +198,14 @@ describe('ReplicatedManager', () => {
     expect(timeOf(true)).to.be.below(600);
   });
 
-  it('ends it soon for who has old locks', () => {
+  it('leads a transaction soon after a participant asks to resolve it', () => {
     const world = returned({});
     world.ask('X', { type: 'transaction.resolve', id: ID, plan: PLAN });
     world.run(600);
     expect(world.takeAll('B', 'transaction.lead')).to.have.length(1);
   });
 
-  it('leaves that to those before it for a while', () => {
+  it('delays leading if other managers precede it in the view', () => {
     const plan = formerPlanOf([viewOf(3, 'B C X')], [{ key: empty.keyIn(0) }]);
     const world = returned({});
     world.ask('X', { type: 'transaction.resolve', id: ID, plan });

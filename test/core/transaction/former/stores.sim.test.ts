@@ -74,7 +74,7 @@ describe('stores of an earlier release, all of whose peers crashed in the middle
 
   for (const recorded of recordedCommits()) {
     RETURNS.forEach((how, index) => {
-      it(`are whole when ${how} come back: ${recorded.start.commit}`, () => {
+      it(`recover atomically when ${how} come back: ${recorded.start.commit}`, () => {
         let ledCount = 0;
         for (let moment = index; moment < recorded.momentCount; moment += RETURNS.length) {
           if (comeBack({ recorded, moment }, how)) ledCount += 1;

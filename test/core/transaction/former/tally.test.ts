@@ -21,7 +21,7 @@ function decide(plan: Plan, cast: ReturnType<typeof voteOf>[]): Outcome | null {
 describe('VoteTally of an earlier release', () => {
   const plan = formerPlanOf([VIEW], [{ key: 'k' }]);
 
-  it('decides when most replicated managers have votes that decide, each its own', () => {
+  it('decides when each of a majority of managers has accepted deciding votes', () => {
     const tally = new VoteTally(ID, plan);
     tally.accept('A' as PeerId, [voteOf([0, 1])]);
     for (let i = 0; i < 3; i++) tally.accept('A' as PeerId, [voteOf([2])]);
@@ -49,7 +49,7 @@ describe('VoteTally of an earlier release', () => {
     expect(tally.outcome?.isCommitted).to.equal(true);
   });
 
-  it('decides as any leader does that hears of most managers', () => {
+  it('decides the same outcome as any leader that hears from a majority of managers', () => {
     const degree = fc.constantFrom(3, 4, 5);
     const vote = fc.constantFrom(null, 4, 4, 4, 5);
     const arbitrary = degree.chain(count =>
@@ -96,7 +96,7 @@ describe('VoteTally of an earlier release', () => {
 });
 
 describe('the outcome of a transaction of an earlier release', () => {
-  it('is open until most replicas of every item have voted alike', () => {
+  it('is open until a majority of the replicas of every item has voted yes', () => {
     const plan = formerPlanOf(
       [VIEW, OTHER],
       [
@@ -115,7 +115,7 @@ describe('the outcome of a transaction of an earlier release', () => {
     });
   });
 
-  it('is an abort as soon as some item can get no majority any more', () => {
+  it('is an abort as soon as one item can no longer get a majority', () => {
     const plan = formerPlanOf([VIEW, OTHER], [{ key: 'k' }, { key: 'l', group: 1 }]);
     expect(decide(plan, [voteOf([1], null)])).to.equal(null);
     expect(decide(plan, [voteOf([1, 2], null, 1)])).to.deep.equal({
@@ -127,13 +127,13 @@ describe('the outcome of a transaction of an earlier release', () => {
     });
   });
 
-  it('of a read or a write over what was read does not depend on how far replicas are behind', () => {
+  it('has the version after the base, even if a voting replica is behind', () => {
     const plan = formerPlanOf([VIEW], [{ key: 'k', base: 4 }]);
     const outcome = decide(plan, [voteOf([0], 4), voteOf([1], 2)]);
     expect(outcome?.items[0]?.version?.counter).to.equal(5);
   });
 
-  it('of a blind write is one more than what a majority has, which must be the same', () => {
+  it('of a blind write has the version after the counter on which a majority agrees', () => {
     const plan = formerPlanOf([VIEW], [{ key: 'k', op: 'blind' }]);
     const one = decide(plan, [voteOf([0], 4), voteOf([1], 3)]);
     expect(one, 'the third may have either').to.equal(null);
@@ -143,14 +143,14 @@ describe('the outcome of a transaction of an earlier release', () => {
     expect(three?.isCommitted).to.equal(false);
   });
 
-  it('needs three of four, and is lost with two', () => {
+  it('is a commit with three of four votes, and an abort with two refusals', () => {
     const plan = formerPlanOf([viewOf(3, 'A B C D')], [{ key: 'k' }]);
     expect(decide(plan, [voteOf([0, 1])])).to.equal(null);
     expect(decide(plan, [voteOf([0, 1, 3])])?.isCommitted).to.equal(true);
     expect(decide(plan, [voteOf([0, 1], null)])?.isCommitted).to.equal(false);
   });
 
-  it('names whoever the new version is said to be of', () => {
+  it('uses the writer that the plan names for the new version', () => {
     const plan = formerPlanOf([VIEW], [{ key: 'k', base: 1, writer: '!tag' as PeerId }]);
     const outcome = decide(plan, [voteOf([0, 1])]);
     expect(outcome?.items[0]?.version).to.deep.equal(versionOf(2, '!tag'));
