@@ -50,15 +50,17 @@ function crashAtEveryStep(kind: 'join' | 'leave', who: 'mover' | 'pred' | 'succ'
   expect(crashCount, 'moments that were tried').to.be.at.least(4);
 }
 
-describe('adversity (simulated)', function () {
+describe('a ring under faults (simulated)', function () {
   this.timeout(120_000);
 
   for (const who of ['mover', 'pred', 'succ'] as const) {
-    it(`heals whenever in a join the ${who} crashes`, () => crashAtEveryStep('join', who));
-    it(`heals whenever in a leave the ${who} crashes`, () => crashAtEveryStep('leave', who));
+    it(`heals when the ${who} crashes at different steps of a join`, () =>
+      crashAtEveryStep('join', who));
+    it(`heals when the ${who} crashes at different steps of a leave`, () =>
+      crashAtEveryStep('leave', who));
   }
 
-  it('does not drown in its own tries to heal while it is cut in halves', () => {
+  it('sends fewer than 150 messages a second for each peer while it is split in halves', () => {
     const sim = growSpread(8, { seed: 1, slotCount: 1_024, hasCodec: false });
     const ids = sim.livePeers.map(({ id }) => id);
     sim.partition([ids.slice(0, 4), ids.slice(4)]);
@@ -72,7 +74,7 @@ describe('adversity (simulated)', function () {
     settle(sim);
   });
 
-  it('takes forty in at once, without overlaps, and keeps what the first one had', () => {
+  it('grows to forty peers at once without overlapping ranges or lost data', () => {
     const sim = new Simulation({ seed: 1, slotCount: SLOT_COUNT });
     const overlaps = new OverlapCounter(sim);
     sim.addPeer();
@@ -84,7 +86,7 @@ describe('adversity (simulated)', function () {
     expectAll(sim, expected);
   });
 
-  it('gives two peers that want the same position one each', () => {
+  it('gives different positions to two peers that request the same one', () => {
     const sim = growSpread(4, { seed: 2 });
     const { pred, self } = anyone(sim).peer!.ring.state;
     const position = toId(self.position - 1_000);
@@ -115,7 +117,7 @@ describe('adversity (simulated)', function () {
   }
 
   for (const count of [2, 3, 5]) {
-    it(`waits when all others of ${count} crash at once, and goes on when they are back`, () => {
+    it(`refuses writes when all but one of ${count} peers crash, and recovers when they return`, () => {
       const sim = growSpread(count, { seed: count });
       const expected = fill(sim, 10);
       const last = anyone(sim);
@@ -150,7 +152,7 @@ describe('adversity (simulated)', function () {
     });
   }
 
-  it('hands more than one portion over, and what is written meanwhile', () => {
+  it('transfers a slot in several portions, including concurrent writes', () => {
     const sim = growSpread(2, { seed: 4, hasCodec: false, slotCount: 1 });
     const expected = new Map<string, string>();
     for (let i = 0; i < 24; i++) expected.set(`big-${i}`, `${i}`.padEnd(60_000, '.'));

@@ -75,7 +75,7 @@ class Meeting {
 
 const cellsOf = (ring: Tabring): number => ring.snapshot().replicas.activeCells;
 
-describe('people who arrive together', () => {
+describe('members that join together', () => {
   const network = { latency: { type: 'uniform', minMs: 20, maxMs: 60 } } as const;
   const cases = seedsTo(10).flatMap(seed => [
     { seed, placement: 'spread', ownerCount: 13 } as const,
@@ -111,7 +111,7 @@ describe('people who arrive together', () => {
 });
 
 describe('a move that only improves the balance', () => {
-  it('starts when membership has been quiet', () =>
+  it('starts only after membership has been unchanged for quietMs', () =>
     Meeting.hold({ count: 4, placement: 'spread' }, async meeting => {
       const { sim, prepares } = meeting;
       const arrivedMs = new Map<string, number>();
@@ -158,7 +158,7 @@ describe('a move that only improves the balance', () => {
       expect([...lacking]).to.deep.equal([]);
     }));
 
-  it('freezes nothing while its copy fails', () => {
+  it('freezes no slot while its copy fails', () => {
     let isLosing = false;
     const tamper: SimulationOptions['tamper'] = (_host, _to, message) => {
       const isPull = message.type === 'route.forward' && message.payload.type === 'replica.pull';
@@ -176,7 +176,7 @@ describe('a move that only improves the balance', () => {
   });
 });
 
-describe('a move that protects the data does not wait for quiet:', () => {
+describe('a move that protects the data starts without waiting for quietMs:', () => {
   it('the first copy in a second browser', () =>
     Meeting.hold({ count: 1 }, async meeting => {
       const second = await meeting.join();

@@ -119,7 +119,7 @@ describe('compact placement', () => {
       }
     }));
 
-  it('gives the senior the cell of an owner that leaves, until nobody has left for a while', () =>
+  it('gives the senior the cell of an owner that leaves, until no peer has left for keepHalfMs', () =>
     meet(async m => {
       await m.begin('ABCDEFG');
       m.sim.close(m.of('C'));
@@ -161,7 +161,7 @@ describe('compact placement', () => {
       { network: { latency: { type: 'uniform', minMs: 48, maxMs: 52 } } },
     ));
 
-  it('ends the half after its longest time, although people keep leaving', () =>
+  it('ends the half of the senior after keepHalfMsMax, although peers keep leaving', () =>
     meet(async m => {
       await m.begin('ABCDE');
       m.sim.close(m.of('B'));
@@ -207,7 +207,7 @@ describe('compact placement', () => {
       await m.expectRest();
     }));
 
-  it("keeps the founder's half while her second tab adopts it, although that tab writes at once", () =>
+  it("keeps the founder's half while its second tab adopts it, although that tab writes at once", () =>
     meet(async m => {
       await m.begin('AB');
       const second = await m.sim.join(JOIN, { browser: 'A' });
@@ -220,7 +220,7 @@ describe('compact placement', () => {
       await Promise.all(KEYS.map(key => second.put(key, 2)));
     }));
 
-  it('lets the senior go on if an adopted holder answers, and vanishes before it has a link', () =>
+  it('keeps the senior working if an adopted holder answers, and vanishes before it has a link', () =>
     meet(async m => {
       await m.begin('AB');
       const siblings = await Promise.all([1, 2].map(() => m.sim.join(JOIN, { browser: 'B' })));
@@ -238,7 +238,7 @@ describe('compact placement', () => {
       await m.expectData('A');
     }));
 
-  it('gives no half with an odd degree, or beside an always-on peer', async () => {
+  it('gives the senior no extra cell with an odd degree, or beside an always-on peer', async () => {
     await meet(
       async m => {
         await m.begin('ABCDE');
@@ -276,7 +276,7 @@ describe('compact placement', () => {
       );
     }
 
-    it(`lets the founder outlast a meeting after everybody has reloaded (seed ${seed})`, () =>
+    it(`keeps the founder working after all members have reloaded and the others have left (seed ${seed})`, () =>
       meet(
         async m => {
           const { sim } = m;
@@ -304,7 +304,7 @@ describe("the role 'host'", () => {
     const isChief = (m: Meeting, name: string): boolean =>
       m.owners.split(' ').every(one => one[0] === name && one.split(name).length === 4);
 
-    it(`has half of the cells, and continues when all others crash (${placement})`, () =>
+    it(`has half of the cells, and keeps working when all others crash (${placement})`, () =>
       meet(async m => {
         await m.begin('ABCDEF');
         await m.arrive('HI', { role: 'host' });
@@ -316,7 +316,7 @@ describe("the role 'host'", () => {
         await m.expectData('H');
       }, options));
 
-    it(`lets the others continue after its goodbye, and the next host takes over (${placement})`, () =>
+    it(`leaves the others working after its goodbye, and the next host takes over (${placement})`, () =>
       meet(async m => {
         await m.arrive('H', { role: 'host' });
         await m.begin('ABCD');

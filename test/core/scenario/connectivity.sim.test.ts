@@ -34,7 +34,7 @@ describe('a ring that peers only join', () => {
   for (const unlinkableShare of [0, 0.1, 0.3]) {
     const percent = Math.round(100 - 100 * unlinkableShare);
     for (const seed of seedsTo(6)) {
-      it(`has one owner for each identifier, with ${percent} % of pairs (seed ${seed})`, () => {
+      it(`has one owner for each identifier when ${percent} % of all pairs can link (seed ${seed})`, () => {
         const network = { unlinkableShare };
         const sim = withoutRelays({ seed, network });
         const claims = new OverlapCounter(sim);
@@ -76,7 +76,7 @@ describe('a ring that peers only join', () => {
     return { sim, claims };
   }
 
-  it('has one owner for each when a peer is gone between two that cannot connect', () => {
+  it('gives a range one owner after a crash between two peers that cannot link', () => {
     for (const seed of seedsTo(3)) {
       const network = { canLink: allBut('24') };
       const sim = withoutRelays({ seed, network });
@@ -97,13 +97,13 @@ describe('a ring that peers only join', () => {
   });
 
   for (const seed of seedsTo(3)) {
-    it(`has one owner for each where a peer reaches no neighbour, and is far away (seed ${seed})`, () => {
+    it(`has no overlapping ranges with a high-latency peer that reaches neither neighbour (seed ${seed})`, () => {
       const { sim, claims } = cornered(seed, 350);
       sim.run(60_000);
       expect(claims.count).to.equal(0);
     });
 
-    it(`has one again when that peer has stood still several times (seed ${seed})`, () => {
+    it(`keeps the range of a peer that reaches neither neighbour through repeated pauses (seed ${seed})`, () => {
       const { sim } = cornered(seed, 20);
       const [, , , corner] = [...sim.hosts.values()];
       for (let i = 0; i < 8; i++) {
@@ -137,7 +137,7 @@ describe('a ring that peers only join', () => {
   }
 
   for (const seed of seedsTo(3)) {
-    it(`ends the claim of a peer that was alone, and has no link to the one before it (seed ${seed})`, () => {
+    it(`gives a formerly isolated peer its predecessor back, although they cannot link (seed ${seed})`, () => {
       const { sim, hosts } = part([1, 2], { seed });
       const [, before, alone] = hosts;
       sim.partition([[alone!.id]]);
@@ -151,7 +151,7 @@ describe('a ring that peers only join', () => {
     });
   }
 
-  it('does not take back who has handed its range over, and has not heard that it may go', () => {
+  it('does not restore a predecessor that has handed over its range and missed the leaveOk', () => {
     let lostCount = 0;
     const { sim, hosts } = part([1, 2], {
       seed: 1,
@@ -175,7 +175,7 @@ describe('a ring that peers only join', () => {
   });
 
   for (const who of ['self', 'succ'] as const) {
-    it(`never takes ${who === 'self' ? 'itself' : 'its successor'} for the one before it, whatever it is told`, () => {
+    it(`ignores a hint that names ${who === 'self' ? 'the peer itself' : 'the successor'} as the predecessor`, () => {
       const { sim, hosts } = part([1, 3], { seed: 1 });
       const [, , lost, host, next] = hosts;
       const { state } = host!.peer!.ring;

@@ -38,9 +38,9 @@ function spreadWorld(seed: number, size: number, config: PeerConfig = {}, degree
   return world(seed, size, config, degree, { placement: 'spread' });
 }
 
-describe('a network that goes on without its majority (simulated)', () => {
+describe('a continuation without the majority (simulated)', () => {
   for (const seed of sample([1, 2, 3])) {
-    it(`has all values, and gives its own back when the others return (seed ${seed})`, () => {
+    it(`has all values, and merges its changes back when the other peer returns (seed ${seed})`, () => {
       const { sim, conflicts, founder } = world(seed, 2);
       const expected = new Map<string, string | null>(fill(sim, 30));
       const [second, first] = sim.members as [SimulatedPeer, SimulatedPeer];
@@ -67,7 +67,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     });
   }
 
-  it('tells what both sides have changed, and keeps what only one has (seed 4)', () => {
+  it('reports keys that both sides have changed as conflicts, and keeps one-sided changes (seed 4)', () => {
     const keepBoth: PeerConfig = {
       onLineageConflict: (_key, mine, theirs) =>
         bytes([mine ? text(mine) : '', theirs ? text(theirs) : ''].sort().join('+')),
@@ -95,7 +95,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     expect(new Set(conflicts.map(({ key }) => key))).to.deep.equal(new Set(keys.slice(2, 4)));
   });
 
-  it('keeps new peers out of the blocked network, also where it has no link to it', () => {
+  it('keeps a new peer out of the blocked network, even if that peer cannot link to the continuation', () => {
     const { sim, founder } = world(1, 4, { hasRelays: false });
     const [asked, neighbour, ...gone] = sim.members.toReversed() as [SimulatedPeer, SimulatedPeer];
     const unlink = (a: PeerId, b: PeerId): void => {
@@ -118,7 +118,7 @@ describe('a network that goes on without its majority (simulated)', () => {
   });
 
   for (const seed of isLong ? [5, 6, 7, 19] : [5]) {
-    it(`may be what each of those who are left does (seed ${seed})`, () => {
+    it(`merges with the continuation of another survivor, and later with the former network (seed ${seed})`, () => {
       const { sim, conflicts, founder } = world(seed, 4);
       const expected = new Map<string, string | null>(fill(sim, 30));
       const keys = [...expected.keys()];
@@ -151,7 +151,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     });
   }
 
-  it('gives way however many have joined it meanwhile (seed 8)', () => {
+  it('merges into the former network, even after more peers have joined the continuation (seed 8)', () => {
     const { sim, conflicts, founder } = world(8, 2, { settledMs: 0 });
     const expected = new Map<string, string | null>(fill(sim, 30));
     const [second, first] = sim.members as [SimulatedPeer, SimulatedPeer];
@@ -176,7 +176,7 @@ describe('a network that goes on without its majority (simulated)', () => {
   });
 
   for (const seed of seedsTo(2)) {
-    it(`refuses reads of keys without a copy, and lets their changes win (seed ${seed})`, () => {
+    it(`refuses reads of keys without a copy, and its writes to them win the merge (seed ${seed})`, () => {
       const { sim, conflicts, founder } = spreadWorld(seed, 8, {
         replicas: { deletedMs: 4_000, repairMs: 2_000 },
       });
@@ -227,7 +227,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     expectAll(sim, expected);
   });
 
-  it('tells every peer who is missing, and takes the copies of all that are left (seed 3)', () => {
+  it('takes the copies of all remaining peers, which all list the missing owners (seed 3)', () => {
     const { sim } = spreadWorld(3, 8);
     const expected = fill(sim, 40);
     const owners = sim.members[0]?.peer?.keeper?.slot(0)?.view.owners ?? [];
@@ -242,7 +242,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     for (const [key, value] of expected) expect(get(sim, alone, key), key).to.equal(value);
   });
 
-  it('gives a place to peers of another network that return together (seed 4)', () => {
+  it('merges with the former network when all peers restart together (seed 4)', () => {
     const { sim, founder } = spreadWorld(4, 5);
     const expected = new Map<string, string | null>(fill(sim, 20));
     const all = [...sim.members];
@@ -280,7 +280,7 @@ describe('a network that goes on without its majority (simulated)', () => {
   });
 
   for (const degree of sample([4, 3, 5])) {
-    it(`loses nothing that either side has confirmed, whoever goes on, and when (degree ${degree})`, () => {
+    it(`loses no confirmed write without a reported conflict, in random scenarios (degree ${degree})`, () => {
       const stormCountMax = isLong ? 8 : 4;
       let stormCount = 0;
       for (let seed = 1; seed <= 8 && stormCount < stormCountMax; seed++) {

@@ -63,7 +63,7 @@ describe('priority (simulated)', () => {
 });
 
 describe('versions (simulated)', () => {
-  it('lose no update when all tabs count on cached state, and save the reads', () =>
+  it('lose no update when all tabs increment from cached versions, and save the reads', () =>
     withRings({ ...WORLD, count: 4 }, async rings => {
       let conflictCount = 0;
       const count = async (ring: Tabring): Promise<void> => {
@@ -109,7 +109,7 @@ describe('versions (simulated)', () => {
       expect(runCount).to.equal(4);
     }));
 
-  it('do not excuse an older read of the same key', () =>
+  it('do not hide an outdated read of the same key in the transaction', () =>
     withRings({ ...WORLD, count: 4 }, async ([alice, bob]) => {
       let newer: KeyVersion | undefined;
       await alice.transaction(async tx => {
@@ -179,7 +179,7 @@ describe('watchPeer (simulated)', () => {
       expect(states).to.deep.equal(['alive', 'suspected', 'gone', 'restarted']);
     }));
 
-  it('tells each listener once, stops probing with the last, and has a limit', () =>
+  it('notifies each listener once, stops probing after the last one, and limits watches to 256', () =>
     withRings({ ...WORLD, count: 4 }, async ([watcher, peer], sim) => {
       const heard: string[] = [];
       const controller = new AbortController();
@@ -207,7 +207,7 @@ describe('watchPeer (simulated)', () => {
 });
 
 describe('group members (simulated)', () => {
-  it('reports joins, leaves and crashes, and shows members no check', () =>
+  it('reports joins, leaves and crashes, without delivering its checks as messages', () =>
     withRings({ ...WORLD, count: 6 }, async ([watcher, alice, bob, carol], sim) => {
       let messageCount = 0;
       for (const ring of [alice, bob, carol]) {

@@ -44,7 +44,7 @@ describe("the end of a host's tab (simulated)", function () {
       [1, 2_500],
       [3, 1_000],
     ] as const) {
-      it(`leaves her other tab going on: ${how}, ${afterMs} ms after ${pupilCount} vanished`, () =>
+      it(`leaves the other tab of the host working: ${how}, ${afterMs} ms after ${pupilCount} other browsers crashed`, () =>
         inLesson({ pupilCount }, async ({ sim, holder, siblings, pupils }) => {
           for (const pupil of pupils) sim.crash(pupil);
           await sim.sleep(afterMs);
@@ -54,7 +54,7 @@ describe("the end of a host's tab (simulated)", function () {
     }
   }
 
-  it('leaves the last of three tabs going on', () =>
+  it('leaves the last of three tabs of the host working', () =>
     inLesson({ siblingCount: 2 }, async ({ sim, holder, siblings, pupils }) => {
       sim.crash(pupils[0]!);
       sim.close(holder);
@@ -63,7 +63,7 @@ describe("the end of a host's tab (simulated)", function () {
       await expectToGoOn(siblings[1]!);
     }));
 
-  it('lets her only tab reload twice once it has missed the pupil', () =>
+  it('lets the only tab of the host reload twice after it has noticed the crash of the other browser', () =>
     inLesson({ siblingCount: 0 }, async ({ sim, holder, pupils }) => {
       sim.crash(pupils[0]!);
       await sim.sleep(2_500);
@@ -74,7 +74,7 @@ describe("the end of a host's tab (simulated)", function () {
 
   for (const gapMs of [0, 30, 300, 5_000]) {
     for (const first of ['holder', 'sibling']) {
-      it(`leaves the pupils going on if both tabs close, the ${first} ${gapMs} ms earlier`, () =>
+      it(`leaves the other browsers working if both tabs close, the ${first} ${gapMs} ms earlier`, () =>
         inLesson({ pupilCount: 2 }, async ({ sim, holder, siblings, pupils }) => {
           for (const tab of first === 'holder' ? [holder, ...siblings] : [...siblings, holder]) {
             sim.close(tab);
@@ -85,7 +85,7 @@ describe("the end of a host's tab (simulated)", function () {
     }
   }
 
-  it('leaves the others going on if no tab can run the holder', () =>
+  it('leaves the other browser working if no tab can adopt the holder', () =>
     inLesson({}, async ({ sim, holder, pupils }) => {
       const tab = sim.tabOf(holder);
       sim.close(holder);
@@ -94,7 +94,7 @@ describe("the end of a host's tab (simulated)", function () {
       await expectToGoOn(pupils[0]!);
     }));
 
-  it('says goodbye to a pupil who was missed, and is back', () =>
+  it('leaves a browser working that was suspected and has returned', () =>
     inLesson({ siblingCount: 0 }, async ({ sim, holder, pupils }) => {
       sim.pause(pupils[0]!, 2_500);
       await sim.sleep(3_000);
@@ -102,7 +102,7 @@ describe("the end of a host's tab (simulated)", function () {
       await expectToGoOn(pupils[0]!);
     }));
 
-  it('blocks a pupil who has heard the goodbye and is then cut off', () =>
+  it('blocks a browser that has received the goodbye and is then cut off', () =>
     inLesson({}, async ({ sim, holder, siblings, pupils }) => {
       const [pupil, host] = [pupils[0]!, holder.id];
       const hasHeard = (): boolean => !sim.tabOf(pupil).peer!.links.isOpen(host);
@@ -114,7 +114,7 @@ describe("the end of a host's tab (simulated)", function () {
       await expectBlocked(sim, pupil);
     }));
 
-  it('inherits nothing across a run that may have been of an earlier release', () =>
+  it('blocks the next run if an intermediate run may have been of an earlier release', () =>
     inLesson({ siblingCount: 0 }, async ({ sim, holder, pupils }) => {
       sim.crash(pupils[0]!);
       await sim.sleep(2_500);

@@ -64,7 +64,7 @@ function leftovers({ id, peer, store }: SimulatedPeer): string[] {
  * own, a deletion, a change without an end, anything kept for somebody else, or a part in a
  * transaction, neither in memory nor on disk.
  */
-describe('after peers have come and gone (simulated)', function () {
+describe('after peers have joined, left and crashed (simulated)', function () {
   this.timeout(120_000);
 
   for (const [degree, seed] of sample([
@@ -72,7 +72,7 @@ describe('after peers have come and gone (simulated)', function () {
     [3, 1],
     [5, 3],
   ] as const)) {
-    it(`nothing is left that nobody needs (degree ${degree}, seed ${seed})`, () => {
+    it(`no obsolete item, deletion or transaction record remains (degree ${degree}, seed ${seed})`, () => {
       const sim = growSpread(7, { seed, degree });
       const expected = fill(sim, 40);
       for (let i = 0; i < ROUND_COUNT; i++) {

@@ -131,7 +131,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     [3, 1],
     [5, 3],
   ] as const)) {
-    it(`become the older one, with all values of both (degree ${degree}, seed ${seed})`, () => {
+    it(`merge into the older one, with all values of both (degree ${degree}, seed ${seed})`, () => {
       const world = foundApart({ seed, degree, sizes: [4, 4] });
       const expected = new Map([...fillSide(world, 0, 12), ...fillSide(world, 1, 12)]);
       world.sim.heal();
@@ -150,7 +150,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     [4, 38],
   ] as const) {
     const declare = seed === 12 ? it : long(it);
-    declare(`become one while peers crash and come back (degree ${degree}, seed ${seed})`, () => {
+    declare(`merge while peers crash and restart (degree ${degree}, seed ${seed})`, () => {
       const world = foundApart({ seed, degree, sizes: [5, 5] });
       const { sim } = world;
       const random = sim.random.fork();
@@ -191,7 +191,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     });
   }
 
-  it('may have different degrees and slot counts (seed 4)', () => {
+  it('merge although their degrees and slot counts differ (seed 4)', () => {
     const otherTerms = { degree: 5, slotCount: 32 };
     const world = foundApart({ seed: 4, degree: 3, sizes: [4, 5], otherTerms });
     const expected = new Map([...fillSide(world, 0, 10), ...fillSide(world, 1, 20)]);
@@ -203,7 +203,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     }
   });
 
-  it('may be three (seed 5)', () => {
+  it('merge when there are three of them (seed 5)', () => {
     const world = foundApart({ seed: 5, sizes: [3, 3, 3] });
     const expected = new Map([0, 1, 2].flatMap(side => [...fillSide(world, side, 8)]));
     world.sim.heal();
@@ -211,7 +211,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expectAll(world.sim, expected);
   });
 
-  it('go on to another one when the one they were going to is no more (seed 1)', () => {
+  it('redirect a merge whose target has itself merged into a third network (seed 1)', () => {
     const world = foundApart({ seed: 1, degree: 3, sizes: [2, 4, 5], config: SETTLED });
     const { sim, sides } = world;
     const [oldest = [], second = [], youngest = []] = sides;
@@ -232,7 +232,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expectAll(world.sim, expected);
   });
 
-  it('settle keys that both have as the application wants it (seed 6)', () => {
+  it('resolve conflicting keys with onLineageConflict (seed 6)', () => {
     const world = foundApart({ seed: 6, sizes: [4, 4], config: KEEP_BOTH });
     for (let i = 0; i < 6; i++) {
       put(world.sim, oneOf(world, 0), `shared-${i}`, `${i}-a`);
@@ -247,7 +247,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expect(world.conflicts.map(({ key }) => key)).to.not.include('same');
   });
 
-  it('leave deleted what was deleted, and report what the other one has deleted (seed 7)', () => {
+  it('restore no deleted key, and report a value that meets a deletion as a conflict (seed 7)', () => {
     const world = foundApart({ seed: 7, sizes: [4, 4] });
     const { sim } = world;
     for (const side of [0, 1]) {
@@ -266,7 +266,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expect(world.conflicts).to.deep.equal([{ key: 'there', mine: 'mine', theirs: null }]);
   });
 
-  it('become the older one if the larger one is new (seed 15)', () => {
+  it('merge into the older one if the larger one was founded only recently (seed 15)', () => {
     const world = foundApart({ seed: 15, sizes: [1, 4] });
     const expected = fillSide(world, 0, 8);
     world.sim.heal();
@@ -274,7 +274,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expectAll(world.sim, expected);
   });
 
-  it('name the lost partner of a merge, and recover closed slots by decision (seed 16)', () => {
+  it('report the lost partner of a merge, and recover closed slots by a continuation (seed 16)', () => {
     const world = foundApart({ seed: 16, sizes: [1, 2] });
     const { sim } = world;
     const older = fillSide(world, 0, 4);
@@ -297,7 +297,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expect(world.conflicts).to.deep.equal([]);
   });
 
-  it('absorb an empty one silently (seed 8)', () => {
+  it('absorb an empty network without conflicts (seed 8)', () => {
     const world = foundApart({ seed: 8, sizes: [4, 3] });
     const expected = fillSide(world, 0, 8);
     world.sim.heal();
@@ -306,7 +306,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expect(world.conflicts).to.deep.equal([]);
   });
 
-  it('put back what whoever does so has missed itself (seed 12)', () => {
+  it('merge all values although single owners have missed writes (seed 12)', () => {
     let count = 0;
     let isApart = true;
     const world = foundApart({
@@ -337,7 +337,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expectAll(world.sim, expected);
   });
 
-  it('bring back nothing by a peer that was away until it was over (seed 9)', () => {
+  it('take no old values from a peer that returns after the merge (seed 9)', () => {
     const world = foundApart({ seed: 9, sizes: [4, 5] });
     const { sim, sides } = world;
     const expected = new Map<string, string | null>(fillSide(world, 1, 16));
@@ -360,7 +360,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expect(world.conflicts).to.deep.equal([]);
   });
 
-  it('wait for those that were never asked, which come back one after the other (seed 10)', () => {
+  it('merge only when a majority of the crashed younger network has returned (seed 10)', () => {
     const world = foundApart({ seed: 10, sizes: [4, 4] });
     const { sim, sides } = world;
     const expected = new Map([...fillSide(world, 0, 6), ...fillSide(world, 1, 12)]);
@@ -383,7 +383,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expectAll(world.sim, expected);
   });
 
-  it('keep a large one from who comes back alone to what he once founded (seed 13)', () => {
+  it('keep the larger one when the lone founder of the older one returns briefly (seed 13)', () => {
     // He goes again in the middle of it, and comes back later.
     for (const visitMs of [4_500, 5_500, 8_000]) {
       const world = foundApart({ seed: 13, sizes: [1, 4], config: SETTLED });
@@ -408,7 +408,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     }
   });
 
-  it('lose nothing to forgotten deletions when a tab is loaded again meanwhile (seed 14)', () => {
+  it('lose no value to collected deletions when tabs reload during the merge (seed 14)', () => {
     const replicas = { deletedMs: 2_000, repairMs: 1_000 };
     const network = { latency: { type: 'uniform', minMs: 20, maxMs: 60 } } as const;
     const world = foundApart({ seed: 14, degree: 3, sizes: [3, 3], config: { replicas }, network });
@@ -438,7 +438,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expect(world.conflicts).to.deep.equal([]);
   });
 
-  it('stay the older one if that has its majority two seconds before its last tab', () => {
+  it('merge into the older one if it has its majority two seconds before its last tab returns', () => {
     const world = foundApart({ seed: 1, sizes: [4, 6], config: SETTLED });
     const { sim, sides } = world;
     const older = sim.members.filter(host => sides[0]?.includes(host.id));
@@ -463,7 +463,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
   });
 
   for (const seed of sample([4, 7, 11])) {
-    it(`go on where one peer of an older one is about, and has no majority (seed ${seed})`, () => {
+    it(`keep serving in the younger one while the older one has no majority (seed ${seed})`, () => {
       const world = foundApart({ seed, sizes: [4, 4], config: SETTLED });
       const { sim, sides } = world;
       const older = fillSide(world, 0, 6);

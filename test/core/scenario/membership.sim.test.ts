@@ -9,11 +9,11 @@ import { anyone, expectAll, fill, get, growSpread, put, settle, SLOT_COUNT } fro
  * Goal: whatever peers do — join at once, leave, close, crash, sleep, come back — the ring becomes
  * perfect again and no value is lost. Method: whole peers, simulated, with the real codec.
  */
-describe('membership (simulated)', function () {
+describe('a ring whose membership changes (simulated)', function () {
   this.timeout(120_000);
 
   for (const seed of seedsTo(12)) {
-    it(`takes a crowd in at once, and nobody's claim overlaps (seed ${seed})`, () => {
+    it(`admits 15 peers at once without overlapping ranges (seed ${seed})`, () => {
       const sim = new Simulation({ seed, slotCount: SLOT_COUNT });
       const overlaps = new OverlapCounter(sim);
       sim.addPeer();
@@ -24,7 +24,7 @@ describe('membership (simulated)', function () {
       expect(sim.members).to.have.length(16);
     });
 
-    it(`crashes peers while others join, and heals (seed ${seed})`, () => {
+    it(`heals and keeps its data when peers crash during joins (seed ${seed})`, () => {
       const sim = growSpread(10, { seed });
       const expected = fill(sim, 12);
       for (let round = 0; round < 4; round++) {
@@ -36,7 +36,7 @@ describe('membership (simulated)', function () {
       expectAll(sim, expected);
     });
 
-    it(`takes back a peer that slept (seed ${seed})`, () => {
+    it(`readmits a paused peer, which then reads the latest value (seed ${seed})`, () => {
       const sim = growSpread(8, { seed });
       const expected = fill(sim, 10);
       const sleeper = anyone(sim);
@@ -55,7 +55,7 @@ describe('membership (simulated)', function () {
   }
 
   for (const seed of seedsTo(4)) {
-    it(`hands everything on when all but one leave (seed ${seed})`, () => {
+    it(`keeps every value when all peers but one leave in turn (seed ${seed})`, () => {
       const sim = growSpread(9, { seed });
       const expected = fill(sim, 20);
       while (sim.members.length > 1) {
@@ -68,7 +68,7 @@ describe('membership (simulated)', function () {
       expectAll(sim, expected);
     });
 
-    it(`leaves everything to the last of all when all leave at once (seed ${seed})`, () => {
+    it(`hands all data to the last peer when all leave at once (seed ${seed})`, () => {
       const sim = growSpread(2 + 2 * seed, { seed });
       const expected = fill(sim, 20);
       if (seed % 2 === 0) sim.setSlowness(10);
@@ -108,7 +108,7 @@ describe('membership (simulated)', function () {
       expectAll(sim, expected);
     });
 
-    it(`finds every value again when all tabs were closed and opened (seed ${seed})`, () => {
+    it(`has every value after all tabs have crashed and restarted (seed ${seed})`, () => {
       const sim = growSpread(6, { seed });
       const expected = fill(sim, 20);
       const hosts = [...sim.hosts.values()];
@@ -122,7 +122,7 @@ describe('membership (simulated)', function () {
       expectAll(sim, expected);
     });
 
-    it(`finds each other by name, wherever they stand (seed ${seed})`, () => {
+    it(`resolves the id of every peer to its current position (seed ${seed})`, () => {
       const sim = growSpread(12, { seed });
       sim.run(2_000);
       for (const host of sim.members) {
@@ -133,7 +133,7 @@ describe('membership (simulated)', function () {
     });
   }
 
-  it('tells peers of cells that they should have and never heard of', () => {
+  it('hands cells to new peers that could not learn their views when they joined', () => {
     // Each third of the ring has one owner. Newcomers on both sides of it hear of no views, and the last
     // of them, who is responsible for all of that third, knows nobody but them to ask.
     let isDeaf = false;
@@ -164,7 +164,7 @@ describe('membership (simulated)', function () {
     expectAll(sim, expected);
   });
 
-  it('halves ranges, so that nobody holds much more than its share', () => {
+  it('halves ranges, so that none is much wider than twice the mean', () => {
     for (const count of [2, 4, 8, 16, 32]) {
       const sim = growSpread(count, { seed: count });
       const widths = sim.members.map(host => {
@@ -190,7 +190,7 @@ describe('membership (simulated)', function () {
     expect(Math.max(...hops)).to.be.at.most(8);
   });
 
-  it('repeats itself, event for event', () => {
+  it('produces the same trace for the same seed', () => {
     const run = () => {
       const sim = growSpread(8, { seed: 42 });
       fill(sim, 5);

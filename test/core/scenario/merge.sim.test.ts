@@ -67,7 +67,7 @@ function expectOneRing(sim: Simulation): void {
   untilRight(sim, ringFaults, { withinMs: MERGE_MS, everyMs: 100 });
 }
 
-describe('rings that a cut has made of one', () => {
+describe('the rings of a network partition', () => {
   for (const [count, parts] of [
     [4, 2],
     [9, 3],
@@ -87,7 +87,7 @@ describe('rings that a cut has made of one', () => {
     }
   }
 
-  it('merge when the cut was so short that links are still open', () => {
+  it('merge when the partition was so short that links are still open', () => {
     const sim = ring(16, 1);
     cut(sim, 2);
     sim.run(5_000);
@@ -95,7 +95,7 @@ describe('rings that a cut has made of one', () => {
     expectOneRing(sim);
   });
 
-  it('say that they merge, and that they have', () => {
+  it('emit mergeStarted and merged', () => {
     const sim = ring(16, 2);
     cut(sim, 2);
     sim.run(LONG_CUT_MS);
@@ -108,7 +108,7 @@ describe('rings that a cut has made of one', () => {
     expect(sim.members.every(({ peer }) => peer!.ring.merger.merging === null)).to.equal(true);
   });
 
-  it('remember whom they lost, until they have found them', () => {
+  it('keep lost peers on the passive list until they have merged', () => {
     const sim = ring(12, 3);
     const [here = [], there = []] = cut(sim, 2);
     sim.run(LONG_CUT_MS);
@@ -123,7 +123,7 @@ describe('rings that a cut has made of one', () => {
     for (const { peer } of sim.members) expect(peer!.ring.merger.passive).to.deep.equal([]);
   });
 
-  it('remember whom they lost, though links to them open and end at once all the time', () => {
+  it('keep lost peers on the passive list although links to them keep opening and closing', () => {
     const sim = ring(8, 6);
     const groups = [ids(sim).slice(0, 4), ids(sim).slice(4)];
     const isAcross = (a: PeerId, b: PeerId) => groups[0]!.includes(a) !== groups[0]!.includes(b);
@@ -183,7 +183,7 @@ describe('rings that a cut has made of one', () => {
     return [...sim.members].sort((a, b) => refOf(a).position - refOf(b).position);
   }
 
-  it('leave nobody to step back peer by peer when a cut takes all successors at once', () => {
+  it('find the next successor in few steps when all known successors are cut off', () => {
     const sim = ring(400, 7);
     const [first, ...others] = inOrder(sim) as [SimulatedPeer, ...SimulatedPeer[]];
     // So many that the fingers of who comes before them lead far beyond those that are left.
@@ -191,7 +191,7 @@ describe('rings that a cut has made of one', () => {
     expect(stepsTo(sim, first, others[110]!), 'of some 90').to.be.below(40);
   });
 
-  it('leave nobody to step back peer by peer from the other end of the ring', () => {
+  it('find the next successor in few steps from the far side of the ring', () => {
     const sim = ring(300, 8, { isAutomatic: false });
     const peers = inOrder(sim);
     const [first, next] = peers as [SimulatedPeer, SimulatedPeer];
@@ -207,7 +207,7 @@ describe('rings that a cut has made of one', () => {
     expectOneRing(sim);
   });
 
-  it('stay two when nobody is to look for the other, and merge when told to', () => {
+  it('stay separate without automatic merging, and merge on an explicit call', () => {
     for (const fanOut of [0, 2]) {
       const sim = ring(24, 4, { isAutomatic: false, fanOut });
       const groups = cut(sim, 2);
@@ -221,7 +221,7 @@ describe('rings that a cut has made of one', () => {
     }
   });
 
-  it('take newcomers and lose members on both sides meanwhile', () => {
+  it('merge after peers have joined and crashed during the partition', () => {
     const sim = ring(20, 5);
     cut(sim, 2);
     for (let i = 0; i < 4; i++) {
@@ -242,7 +242,7 @@ describe('rings that a cut has made of one', () => {
  */
 describe('a ring that winds around the circle twice', () => {
   for (const seed of seedsTo(3)) {
-    it(`is made to wind around it once (seed ${seed})`, () => {
+    it(`is repaired to wind around it once (seed ${seed})`, () => {
       const sim = ring(21, seed);
       const sorted = sim.members.sort((a, b) => refOf(a).position - refOf(b).position);
       const at = (i: number) => refOf(sorted[(i + 2 * sorted.length) % sorted.length]!);
@@ -265,7 +265,7 @@ describe('a ring that winds around the circle twice', () => {
 
 describe('a peer that is suspected wrongly', () => {
   for (const seed of seedsTo(5)) {
-    it(`costs a branch at most, and is at home again soon (seed ${seed})`, () => {
+    it(`causes no overlapping ranges, and the ring heals (seed ${seed})`, () => {
       const sim = ring(16, seed);
       let most = 0;
       sim.onStep.push(() => (most = Math.max(most, overlaps(sim).length)));
@@ -283,7 +283,7 @@ describe('a peer that is suspected wrongly', () => {
 
 describe('links that work in one direction only', () => {
   for (const seed of seedsTo(5)) {
-    it(`never make two peers claim one place, and are forgotten once they work (seed ${seed})`, () => {
+    it(`cause no overlapping ranges, and the ring heals once they work again (seed ${seed})`, () => {
       // Every second seed has no relays, so that a branch forms.
       const sim = addPeers(overlay({ seed, config: { hasRelays: seed % 2 === 0 } }), 16, 100);
       settle(sim);

@@ -73,7 +73,7 @@ describe('observing several keys (simulated)', function () {
     [1, 0],
     [5, 1],
   ] as const) {
-    it(`tells each commit at once, ${crashCount} crashing (seed ${seed})`, () => {
+    it(`reports each commit in one call, with ${crashCount} crashing peers (seed ${seed})`, () => {
       const { calls, written } = run(seed, crashCount);
       expect(written.size, 'commits').to.be.above(50);
       for (const told of calls) {

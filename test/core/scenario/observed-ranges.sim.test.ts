@@ -73,7 +73,7 @@ function shownBy({ rows }: Watcher): Record<string, string> {
 describe('observed ranges (simulated)', function () {
   this.timeout(120_000);
 
-  it('begin with what is there, and tell of each commit as a whole, without gaps', () => {
+  it('report the existing rows first, and then each commit as a whole, without gaps', () => {
     const sim = grow(8, { seed: 1 });
     write(sim, sim.members[0]!, '0', () => undefined);
     sim.run(1_000);
@@ -94,7 +94,7 @@ describe('observed ranges (simulated)', function () {
   });
 
   for (const seed of seedsTo(3)) {
-    it(`show no half of a commit that is not said to be one while peers crash (seed ${seed})`, () => {
+    it(`report no partial commit without a gap while peers crash (seed ${seed})`, () => {
       const sim = grow(10, { seed });
       const watchers = sim.members.slice(0, 5).map(host => observe(sim, host));
       let count = 0;
@@ -116,7 +116,7 @@ describe('observed ranges (simulated)', function () {
     });
   }
 
-  it('tell of rows that are deleted, and nothing of others', () => {
+  it('report deletions, and no changes outside the range', () => {
     const sim = grow(5, { seed: 5 });
     const watcher = observe(sim, anyone(sim));
     sim.run(1_000);

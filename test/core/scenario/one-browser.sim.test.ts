@@ -25,7 +25,7 @@ describe('eight tabs of one browser (simulated)', () => {
       expect(overlayFaults(sim)).to.deep.equal([]);
     });
 
-    it(`close the ring behind one that dies at once, and behind one that hangs (seed ${seed})`, () => {
+    it(`repair the ring at once after a crash, and suspect a hung tab once it is asked (seed ${seed})`, () => {
       const sim = grow(8, { seed, isOneBrowser: true });
       sim.run(60_000);
       const [first, second, third] = sim.members;

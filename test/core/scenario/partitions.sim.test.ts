@@ -101,7 +101,7 @@ describe('partitions (simulated)', function () {
     }
   });
 
-  it('are told as a snapshot only where nobody is writing', () => {
+  it('are read as a snapshot at rest, but not always during writes', () => {
     const sim = grow(6, { seed: 2 });
     fill(sim, ['a', 'b', 'c']);
     sim.run(1_000);
@@ -119,7 +119,7 @@ describe('partitions (simulated)', function () {
     expect(found).to.include(false);
   });
 
-  it('let no phantom in: each of many transactions counts the rows of all before it', () => {
+  it('allow no phantoms: each of many transactions counts the rows of all earlier ones', () => {
     const sim = grow(8, { seed: 4 });
     fill(sim, ['a', 'z']);
     const query = queryOf({ from: 'b', to: 'c' });
@@ -147,7 +147,7 @@ describe('partitions (simulated)', function () {
     expect(conflictCount, 'nobody was ever in the way: too mild a test').to.be.above(0);
   });
 
-  it('do not hold up who writes outside of a range that is read', () => {
+  it('do not refuse writers outside a range that is being read', () => {
     const sim = grow(6, { seed: 5 });
     const [reader, ...writers] = sim.members as [SimulatedPeer, ...SimulatedPeer[]];
     const query = queryOf({ from: 'b', to: 'c' });
@@ -203,7 +203,7 @@ describe('partitions (simulated)', function () {
     expect(add('e')).to.equal('conflict');
   });
 
-  it('take no more than 10,000 items, but changes of those that are there', () => {
+  it('hold at most 10,000 items, and still allow updates when full', () => {
     const sim = grow(4, { seed: 6 });
     const sortKeys = Array.from({ length: PARTITION_ITEMS_MAX - 1 }, (_, i) => `row-${i}`);
     fill(sim, sortKeys);

@@ -138,7 +138,7 @@ describe('spread placement by browser (simulated)', () => {
     }
   });
 
-  it('has a senior whose goodbye is unreliable give way to a member, but not to a visitor', () => {
+  it('replaces a senior whose goodbye is unreliable with a member, but not with a visitor', () => {
     const { sim, add, hosts } = ringOf([{ isReliable: false }, { role: 'auto' }]);
     const seniors = () => [...new Set(viewsOf(sim).map(seniorOf))];
     expect(seniors()).to.deep.equal([hosts[0]!.id]);
@@ -147,7 +147,7 @@ describe('spread placement by browser (simulated)', () => {
   });
 
   for (const seed of seedsTo(24)) {
-    it(`comes to rest by the rules for any mix of tabs, and stays so (seed ${seed})`, () => {
+    it(`converges by the placement rules for any mix of tabs, and stays stable (seed ${seed})`, () => {
       const { sim, add } = ringOf([{}], seed, 1 + (seed % 8));
       const { random } = sim;
       for (let i = 0; i < 8; i++) {
@@ -165,8 +165,8 @@ describe('spread placement by browser (simulated)', () => {
   }
 });
 
-describe('people who never return (simulated)', () => {
-  it('are noticed as quickly as neighbours if they own cells, wherever they stand', () => {
+describe('browsers that never return (simulated)', () => {
+  it('are suspected as quickly as neighbours if they own cells, at any position', () => {
     const guests = Array.from({ length: 10 }, (): PeerOptions => ({ role: 'guest' }));
     const { sim, hosts } = ringOf([{}, {}, ...guests]);
     const [senior, junior] = hosts as [SimulatedPeer, SimulatedPeer];

@@ -74,14 +74,14 @@ describe('one key, many readers and writers (simulated)', function () {
 
   for (const degree of [3, 4, 5]) {
     for (const seed of seedsTo(6)) {
-      it(`is one register among steady peers (degree ${degree}, seed ${seed})`, () => {
+      it(`is linearizable among stable peers (degree ${degree}, seed ${seed})`, () => {
         const sim = growSpread(8, { seed, degree });
         const done = contend(sim, 8, 20);
         expect(done).to.have.length(160);
         expect(done.filter(({ isRead }) => isRead).length).to.be.above(20);
       });
 
-      it(`is one register while a peer joins and one crashes (degree ${degree}, seed ${seed})`, () => {
+      it(`is linearizable while a peer joins and one crashes (degree ${degree}, seed ${seed})`, () => {
         const sim = growSpread(8, { seed, degree });
         sim.after(150, () => sim.addPeer());
         sim.after(600, () => sim.crash(anyone(sim)));

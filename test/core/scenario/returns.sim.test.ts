@@ -24,11 +24,11 @@ const SLOW = { type: 'uniform', minMs: 100, maxMs: 800 } as const;
  * answers come after the question was given up, and everybody going at once. Each of these once
  * left a ring that never became perfect.
  */
-describe('peers that return, and slow networks (simulated)', function () {
+describe('a ring with restarts or a slow network (simulated)', function () {
   this.timeout(120_000);
 
   for (const seed of seedsTo(8)) {
-    it(`takes peers back that restart at once (seed ${seed})`, () => {
+    it(`readmits peers that restart at once (seed ${seed})`, () => {
       const sim = grow(6, { seed });
       const expected = fill(sim, 10);
       for (let i = 0; i < 4; i++) {
@@ -42,7 +42,7 @@ describe('peers that return, and slow networks (simulated)', function () {
   }
 
   for (const seed of seedsTo(5)) {
-    it(`takes a peer back before anybody has missed its former run (seed ${seed})`, () => {
+    it(`readmits a peer before its earlier run is suspected (seed ${seed})`, () => {
       const sim = grow(8, { seed, network: { latency: NEAR } });
       const host = anyone(sim);
       sim.crash(host);
@@ -55,7 +55,7 @@ describe('peers that return, and slow networks (simulated)', function () {
   }
 
   for (const seed of sample([1, 81, 115, 121, 200])) {
-    it(`has the peers of three tabs back at once that are killed one after the other (seed ${seed})`, () => {
+    it(`readmits three tabs within two seconds when they are killed in turn (seed ${seed})`, () => {
       const sim = grow(8, { seed, network: { latency: NEAR } });
       const tabs = sim.random.sample(sim.members, 3);
       const isBack = new Set<SimulatedPeer>();
@@ -76,7 +76,7 @@ describe('peers that return, and slow networks (simulated)', function () {
   }
 
   for (const count of [1, 2, 4]) {
-    it(`reads at once what it had just written when its tab is loaded again (${count} tabs)`, () => {
+    it(`lets a reloaded tab read its own unsettled write at once (${count} tabs)`, () => {
       const sim = grow(count, { seed: 1, network: { latency: NEAR } });
       const host = anyone(sim);
       put(sim, host, 'form', 'saved');
@@ -92,7 +92,7 @@ describe('peers that return, and slow networks (simulated)', function () {
   }
 
   for (const goes of ['close', 'crash'] as const) {
-    it(`is a ring of one again when its only joiner goes at once (${goes})`, () => {
+    it(`shrinks to its founder when the only joiner ends during the join (${goes})`, () => {
       const sim = new Simulation({ seed: 1, slotCount: 128, network: { latency: NEAR } });
       const founder = sim.addPeer(AUTO);
       sim.run(1_500);
@@ -109,7 +109,7 @@ describe('peers that return, and slow networks (simulated)', function () {
   }
 
   for (const seed of seedsTo(3)) {
-    it(`has all that a browser’s tabs held at hand when only one of them is left (seed ${seed})`, () => {
+    it(`serves all values at once when only one tab of a browser is left (seed ${seed})`, () => {
       const sim = grow(9, { seed, network: { latency: NEAR } });
       const expected = fill(sim, 40);
       const last = closeAllButOne(sim);
@@ -120,13 +120,13 @@ describe('peers that return, and slow networks (simulated)', function () {
   }
 
   for (const seed of seedsTo(5)) {
-    it(`forms over a network that is slower than its patience (seed ${seed})`, () => {
+    it(`forms although latency is close to its timeouts (seed ${seed})`, () => {
       const sim = new Simulation({ seed, slotCount: SLOT_COUNT, network: { latency: SLOW } });
       addPeers(sim, 6, 50);
       settle(sim, 60_000);
     });
 
-    it(`waits as the last one when eight of nine crash at once, and loses nothing (seed ${seed})`, () => {
+    it(`loses no data when eight of nine peers crash at once and return (seed ${seed})`, () => {
       const sim = grow(9, { seed });
       const expected = fill(sim, 10);
       const [last, ...others] = sim.members;
@@ -142,7 +142,7 @@ describe('peers that return, and slow networks (simulated)', function () {
       expectAll(sim, expected);
     });
 
-    it(`follows the next one when its successor answers pings and nothing else (seed ${seed})`, () => {
+    it(`replaces a successor that answers pings but no ring messages (seed ${seed})`, () => {
       let mute: SimulatedPeer | null = null;
       const sim = grow(6, {
         seed,
@@ -157,7 +157,7 @@ describe('peers that return, and slow networks (simulated)', function () {
       settle(sim);
     });
 
-    it(`finds others when those that it came to are gone at once (seed ${seed})`, () => {
+    it(`admits a new peer whose first contacts all crash (seed ${seed})`, () => {
       const sim = grow(8, { seed });
       const newcomer = sim.addPeer(AUTO);
       const contacts = [...newcomer.peer!.links.openLinks.keys()];
@@ -167,7 +167,7 @@ describe('peers that return, and slow networks (simulated)', function () {
       expect(sim.runUntil(() => sim.members.includes(newcomer), 12_000)).to.equal(true);
     });
 
-    it(`lets a peer go at once whose cells have long been others’ (seed ${seed})`, () => {
+    it(`lets a returning peer leave at once if its cells have long had other owners (seed ${seed})`, () => {
       const sim = grow(8, { seed, degree: 3 });
       fill(sim, 10);
       const host = anyone(sim);
@@ -188,7 +188,7 @@ describe('peers that return, and slow networks (simulated)', function () {
       expect(ends, 'nothing is left with it').to.deep.equal([true]);
     });
 
-    it(`hands over in a moment what a killed tab ran, though others have dead links to it (seed ${seed})`, () => {
+    it(`completes the handover of an adopted peer quickly, despite dead links to its earlier run (seed ${seed})`, () => {
       const sim = grow(8, { seed });
       const host = anyone(sim);
       const clients = sim.members.filter(other => other !== host);

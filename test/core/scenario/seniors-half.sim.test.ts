@@ -60,7 +60,7 @@ describe("the senior's half (simulated)", function () {
   this.timeout(60_000);
 
   for (const how of ['crash', 'close'] as const) {
-    it(`lets a founder go on, after whichever message a visitor's tab may ${how}`, () => {
+    it(`keeps the founder working after a ${how} of the tab of a visitor, at each of its first 24 messages`, () => {
       const moments: string[] = [];
       for (let count = 1; count <= 24; count++) {
         // Seeds differ in their messages, so only the runs of one seed meet every message.
@@ -76,7 +76,7 @@ describe("the senior's half (simulated)", function () {
     });
   }
 
-  it('counts the goodbye of a newcomer that does not know yet of its cells', () => {
+  it('counts the goodbye of a new peer that does not yet know that it owns cells', () => {
     const { sim, founder } = founded(1);
     const visitor = sim.addPeer(AUTO);
     sim.onSend.push((host, message) => {
@@ -92,7 +92,7 @@ describe("the senior's half (simulated)", function () {
     expect(founder.peer?.keeper?.slot(0)?.view.epoch).to.equal(3);
   });
 
-  it('lets two members go on when the two others vanish, the last one at any moment', () => {
+  it('keeps two members working when the two others crash at different steps of a join', () => {
     for (let count = 8; count <= 60; count += 4) {
       const { sim, founder } = founded(count);
       const [second, third] = [join(sim), join(sim)];
@@ -132,7 +132,7 @@ describe("the senior's half (simulated)", function () {
     expectBlocked(sim, founder, junior);
   });
 
-  it('goes on before it restarts to join the ring of a newcomer', () => {
+  it('takes over the cells before the senior restarts to join another ring', () => {
     const { sim, founder } = founded(5, { hasManyFounders: true });
     const junior = join(sim);
     sim.partition([[founder.id, junior.id], []]);

@@ -72,12 +72,12 @@ function contend(sim: Simulation, clientCount: number, operationCount: number): 
   return history;
 }
 
-describe('one set, many who add and remove (simulated)', function () {
+describe('a set with many concurrent writers (simulated)', function () {
   this.timeout(120_000);
 
   for (const degree of sample([3, 5])) {
     for (const seed of seedsTo(2)) {
-      it(`refuses nobody while peers crash (degree ${degree}, seed ${seed})`, () => {
+      it(`refuses no call of a live peer while others crash (degree ${degree}, seed ${seed})`, () => {
         const sim = grow(16, { seed, degree });
         const victims = sim.random.sample(sim.members, 2);
         // Never back: the second one may own what the first did, and goes when others stand in for that.
@@ -97,7 +97,7 @@ describe('one set, many who add and remove (simulated)', function () {
     }
   }
 
-  it('holds what all have added at once, each thing once', () => {
+  it('contains each concurrently added element once', () => {
     const sim = grow(8, { seed: 1 });
     let openCount = 0;
     for (const [i, host] of sim.members.entries()) {
@@ -114,7 +114,7 @@ describe('one set, many who add and remove (simulated)', function () {
     expect(read(sim, anyone(sim))).to.deep.equal([...own, ...own.map(i => 100 + i), 1_000]);
   });
 
-  it('reads a set in portions when it does not fit into one message', () => {
+  it('is read in portions when it does not fit into one message', () => {
     const sim = grow(5, {
       seed: 2,
       config: { replicas: { portionItemsMax: 7, portionBytes: 100_000 } },
@@ -127,7 +127,7 @@ describe('one set, many who add and remove (simulated)', function () {
     }
   });
 
-  it('commits what was computed from a set only while the set is the same', () => {
+  it('lets a transaction that has read it commit only if its content is unchanged', () => {
     const sim = grow(5, { seed: 3 });
     const [host, other] = sim.members;
     sim.await(host!, opOf({ type: 'add', value: 1 }));
@@ -147,7 +147,7 @@ describe('one set, many who add and remove (simulated)', function () {
     expect(commitAfter({ type: 'remove', value: 1 })).to.equal('conflict');
   });
 
-  it('shows every transaction that reads and adds another set: there are no phantoms', () => {
+  it('allows no phantoms: each transaction that reads and adds sees a different size', () => {
     const sim = grow(8, { seed: 4 });
     const sizes: number[] = [];
     let openCount = sim.members.length;

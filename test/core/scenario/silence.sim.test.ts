@@ -2,9 +2,9 @@ import { expect } from 'chai';
 import { bytes, grow, settle } from './helpers.ts';
 
 /** What a moment of silence may cost: a page that is busy, a change of networks. */
-describe('a peer that nobody hears for two seconds (simulated)', () => {
+describe('a peer with a short outage (simulated)', () => {
   for (const count of [2, 3, 4]) {
-    it(`is where it was in a ring of ${count}, and does not begin anew`, () => {
+    it(`returns to a ring of ${count} after two seconds, without a restart`, () => {
       for (let seed = 1; seed <= 4; seed++) {
         const sim = grow(count, { seed });
         const runs = sim.members.map(({ id, incarnation }) => `${id} ${incarnation}`);
@@ -24,7 +24,7 @@ describe('a peer that nobody hears for two seconds (simulated)', () => {
     });
   }
 
-  it('hears what is published to its groups, however often it joins others', () => {
+  it('keeps its membership of a group while it repeatedly joins other groups', () => {
     const sim = grow(5, { seed: 3 });
     const [member, publisher] = sim.members;
     sim.await(member!, { type: 'groupJoin', group: 'presence' });

@@ -37,7 +37,7 @@ function measure(sim: Simulation, host: SimulatedPeer, op: PeerOp, meanwhile = (
 
 describe('a large value on slow links', () => {
   for (const seed of seedsTo(3)) {
-    it(`is sent once to each owner while small writes go on (seed ${seed})`, () => {
+    it(`is sent once to each owner while small writes succeed (seed ${seed})`, () => {
       const { sim, suspicions, hosts } = slowRing(seed);
       const op = { type: 'put', key: 'photo', value: VALUE } as const;
       const outcome = measure(sim, hosts[0], op, () => {

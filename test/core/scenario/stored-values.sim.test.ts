@@ -116,7 +116,7 @@ describe('large values, which stay on disk', () => {
       expect(await back[0]!.get('key 1')).to.equal(large('key 1'));
     }));
 
-  it('are offered to the application in a conflict of two networks', async () => {
+  it('are passed to onLineageConflict in a conflict of two networks', async () => {
     const options = { seed: 1, degree: 3, slotCount: 4, layout: LAYOUT, hasManyFounders: true };
     const sim = new Simulation(options);
     await sim.drive(async () => {
@@ -230,7 +230,7 @@ describe('a tab at its limit', () => {
       (error: Error) => error.message,
     );
 
-  it('of values refuses new keys, and takes changes and deletions', () =>
+  it('of values refuses new keys, but accepts updates and deletions', () =>
     inRing(
       3,
       async ({ sim, rings: [ring] }) => {
@@ -257,10 +257,10 @@ describe('a tab at its limit', () => {
     ));
 });
 
-describe('storms with blocks and values on disk', function () {
+describe('random faults with blocks and values on disk', function () {
   this.timeout(120_000);
   for (const seed of isLong ? [1, 2, 3, 4] : [4]) {
-    it(`lose nothing (seed ${seed})`, () => {
+    it(`lose no data (seed ${seed})`, () => {
       const { found, work } = runOverlay({
         ...AUTO,
         nodes: 5,

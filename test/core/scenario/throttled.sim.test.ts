@@ -14,7 +14,7 @@ describe('peers whose timers are throttled', () => {
     { grainMs: 60_000, count: 1, badShareMax: 0.05 },
     { grainMs: 60_000, count: 4, badShareMax: 0.2 },
   ]) {
-    it(`are on the ring: ${count} of 16, to one timer in ${grainMs / 1_000} s`, () => {
+    it(`stay on the ring: ${count} of 16, with one timer in ${grainMs / 1_000} s`, () => {
       for (const seed of seedsTo(3)) {
         const sim = grow(16, { seed, config: { hasReplicas: false } });
         sim.run(20_000); // For the lists of successors.
