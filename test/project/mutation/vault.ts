@@ -26,12 +26,12 @@ export const vaultArea: Area = {
     },
     'src/api/data/transaction-run.ts': {
       'reader-is-not-confirmed': {
-        source: `...batches]) : this.#confirm();`,
-        replacement: `...batches]) : true;`,
+        source: `      : this.#confirmReads();`,
+        replacement: `      : true;`,
         why: 'A transaction without writes returns what a replaced runner has told it.',
       },
       'error-is-not-confirmed': {
-        source: `return this.#refusals.has(result.error) || this.#confirm();`,
+        source: `return this.#confirmReads();`,
         replacement: `return true;`,
         why: 'An action is rejected for a row that only a replaced runner still has.',
       },
