@@ -17,35 +17,40 @@ export type Phase =
 
 export type State = {
   readonly phase: Phase;
-  /** Generation counter: callbacks of an older generation are ignored. */
-  readonly turn: number;
+  /** Grows with each restart, each pause and the end. Work that began in an older generation must stop. */
+  readonly generation: number;
   /** Whether the peer was ever on a ring, or `join` has resolved without one. */
   readonly hasJoined: boolean;
 };
 
 /** What can change the state. */
-export type News =
+export type Transition =
   | { readonly type: 'joinedEarly' | 'placed' | 'failed' | 'rested' }
   | { readonly type: 'drainBegun' | 'drainFailed' | 'restarted' | 'paused' }
   | { readonly type: 'ended'; readonly failure: TabringError | null };
 
-export const FIRST_STATE: State = { phase: { type: 'starting' }, turn: 0, hasJoined: false };
+export const FIRST_STATE: State = { phase: { type: 'starting' }, generation: 0, hasJoined: false };
 
+/** Whether new calls wait for a session. */
 export function holdsCalls({ phase: { type } }: State): boolean {
   return type === 'starting' || type === 'draining' || type === 'paused';
 }
 
 /** Whether no session runs, and none begins by itself. */
-export function isOver({ phase: { type } }: State): boolean {
+export function isPausedOrLeft({ phase: { type } }: State): boolean {
   return type === 'paused' || type === 'left';
 }
 
-/** Decides every change of the state. News that does not apply to a state leaves it as it is. */
-export function nextState(state: State, news: News): State {
+/** Decides every change of the state. A transition that does not apply to a state leaves it as it is. */
+export function nextState(state: State, transition: Transition): State {
   const move = (from: Phase['type'], type: Exclude<Phase['type'], 'left'>): State =>
     state.phase.type === from ? { ...state, phase: { type } } : state;
-  const nextTurn = (phase: Phase): State => ({ ...state, phase, turn: state.turn + 1 });
-  switch (news.type) {
+  const nextGeneration = (phase: Phase): State => ({
+    ...state,
+    phase,
+    generation: state.generation + 1,
+  });
+  switch (transition.type) {
     case 'joinedEarly':
       return { ...state, hasJoined: true };
     case 'placed':
@@ -59,12 +64,12 @@ export function nextState(state: State, news: News): State {
     case 'drainFailed':
       return move('draining', 'running');
     case 'restarted':
-      return state.phase.type === 'left' ? state : nextTurn({ type: 'starting' });
+      return state.phase.type === 'left' ? state : nextGeneration({ type: 'starting' });
     case 'paused':
-      return isOver(state) ? state : nextTurn({ type: 'paused' });
+      return isPausedOrLeft(state) ? state : nextGeneration({ type: 'paused' });
     case 'ended':
-      return nextTurn({ type: 'left', failure: news.failure });
+      return nextGeneration({ type: 'left', failure: transition.failure });
     default:
-      return unreachable(news);
+      return unreachable(transition);
   }
 }
