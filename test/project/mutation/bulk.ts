@@ -84,15 +84,17 @@ const batches = mutantsOf({
       replacement: ``,
       why: 'A committed row is older than its deletion, and never appears.',
     },
-    'batch-fetches-its-first-row': {
-      source: `if (isBatch) return replicas.copy(owner, slot, out, next);`,
-      replacement: ``,
-      why: 'An owner acknowledges a batch of which it has one row.',
-    },
     'batch-after-a-promise': {
       source: `if (slots.get(placement.slotOf(key))?.promised) return false;`,
       replacement: ``,
       why: 'A batch is locked between the promise to an older peer and its view change.',
+    },
+  },
+  'src/core/transaction/value-applier.ts': {
+    'batch-fetches-its-first-row': {
+      source: `if (isBatch) {`,
+      replacement: `if (false) {`,
+      why: 'An owner acknowledges a batch of which it has one row.',
     },
   },
   'src/core/replication/locks/lock-table.ts': {

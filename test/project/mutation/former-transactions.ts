@@ -41,8 +41,8 @@ const leaders = mutantsOf({
   },
   'src/core/transaction/transactions.ts': {
     'former-led-by-the-new-rules': {
-      source: `if (plan.home !== undefined) return this.#lead(id, plan);`,
-      replacement: `return this.#lead(id, plan);`,
+      source: `const hasHome = plan.home !== undefined;`,
+      replacement: `const hasHome = true;`,
       why: 'The votes that were accepted are never asked for.',
     },
   },
@@ -88,7 +88,7 @@ const proofs = mutantsOf({
 const runs = mutantsOf({
   'src/core/transaction/transactions.ts': {
     'former-run-not-given-up': {
-      source: `    if (!outcome && this.#ledger.isFormer(id)) this.#lead(id, plan);
+      source: `    if (!outcome && this.#ledger.isFormer(id)) this.#takeOver(id, plan);
 `,
       replacement: ``,
       why: 'Owners leave a transaction to a manager that has come back, and has forgotten it.',
@@ -104,11 +104,10 @@ const runs = mutantsOf({
   },
   'src/core/transaction/participant.ts': {
     'former-time-in-the-store-measured': {
-      source: `      const tookMs = out.now - part.sinceMs;
-      this.#parts.usual.measure(Math.min(tookMs, this.#parts.config.orphanMs));
-    }`,
-      replacement: `    }
-    if (part && !part.outcome) this.#parts.usual.measure(out.now - part.sinceMs);`,
+      source: `    if (part.outcome || !part.isVoted || isLarge(part.plan)) return;
+    const tookMs = out.now - part.sinceMs;
+    this.#parts.usual.measure(Math.min(tookMs, this.#parts.config.orphanMs));`,
+      replacement: `    if (!part.outcome) this.#parts.usual.measure(out.now - part.sinceMs);`,
       why: 'Commits seem to take as long as the page is open, and nobody looks after old locks any more.',
     },
   },

@@ -59,12 +59,16 @@ const mutants = mutantsOf({
   },
   'src/core/peer/write-gate.ts': {
     'reads-past-pending-writes': {
-      source: `if (last) return void this.#options.after(0, () => onRead(last.value));`,
+      source: `      if (last) {
+        this.#options.after(0, () => onRead(last.value));
+        return;
+      }
+`,
       replacement: ``,
       why: 'A value that is not on the disk yet counts as damaged.',
     },
     'vote-taken-back-is-sent': {
-      source: `textOf(transactionOf(message) ?? id) !== textOf(id)`,
+      source: `subject !== undefined && textOf(subject) !== textOf(id)`,
       replacement: `message !== undefined`,
       why: 'A manager commits on the yes of a peer that has dropped its lock and the value.',
     },

@@ -30,16 +30,18 @@ const participants = mutantsOf({
       replacement: `comparePriorities(prepare, rival) !== 0`,
       why: 'Two wait for each other.',
     },
+    'withdraws-for-others': {
+      source: `if (voters.length === 0 || !areAllActive) return;`,
+      replacement: `if (voters.length === 0) return;`,
+      why: 'New cells were made of those that had agreed: a majority may agree yet.',
+    },
+  },
+  'src/core/transaction/value-applier.ts': {
     'acknowledges-without-the-value': {
-      source: `    this.#fetch(key, version, isBatch, out);
+      source: `    this.#fetch(item, out);
     return false;`,
       replacement: `    return true;`,
       why: 'Everything is forgotten, and one replica has never got it.',
-    },
-    'withdraws-for-others': {
-      source: `if (cast.length === 0 || !cast.every(one => replicas.includes(one))) return;`,
-      replacement: `if (cast.length === 0) return;`,
-      why: 'New cells were made of those that had agreed: a majority may agree yet.',
     },
   },
   'src/core/transaction/transaction-records.ts': {
@@ -60,18 +62,18 @@ const locks = mutantsOf({
       why: 'Two that each read what the other writes both commit: write skew.',
     },
     'new-owner-not-told-of-commits': {
-      source: `for (const { id, plan, outcome: end } of this.#ended.get(slot) ?? []) {`,
-      replacement: `for (const { id, plan, outcome: end } of this.#ended.get(-1 - slot) ?? []) {`,
+      source: `of this.#decidedBySlot.get(slot) ?? []) {`,
+      replacement: `of this.#decidedBySlot.get(-1 - slot) ?? []) {`,
       why: 'Whoever leads hears of no end, and of votes that are forgotten: it aborts what was committed.',
     },
     'promises-stay-behind': {
-      source: `        ...(led.has(part) && promised && { promised }),
+      source: `        ...(isHome && promised && { promised }),
 `,
       replacement: ``,
       why: 'A new owner accepts what a majority has promised to refuse.',
     },
     'accepted-ends-stay-behind': {
-      source: `        ...(led.has(part) && accepted && { accepted }),
+      source: `        ...(isHome && accepted && { accepted }),
 `,
       replacement: ``,
       why: 'Whoever leads after two changes of the view decides anew.',
@@ -160,7 +162,7 @@ const managers = mutantsOf({
       source: `    if (!this.#leader.isFree(id, out.now)) return;
     log.add('lead', null, out.now);`,
       replacement: `    const items = plan.items.map(({ key }) => ({ key, version: null }));
-    if (id.counter > 0) return this.#decide(running, { isCommitted: false, items }, out);
+    if (id.counter > 0) return this.#finish(running, { isCommitted: false, items }, out);
     log.add('lead', null, out.now);`,
       why: 'The manager calls aborted what others find committed.',
     },
@@ -221,8 +223,8 @@ const managers = mutantsOf({
   },
   'src/core/transaction/client.ts': {
     'snapshot-not-compared': {
-      source: `isSame &&= found?.isAbsent === wasAbsent && found.base === base;`,
-      replacement: `isSame &&= found !== undefined;`,
+      source: `found?.isAbsent === wasAbsent && found.base === base;`,
+      replacement: `found !== undefined;`,
       why: 'What was read at different times is taken for one moment.',
     },
   },

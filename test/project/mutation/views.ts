@@ -114,7 +114,7 @@ const acceptors = mutantsOf({
   },
   'src/core/transaction/transactions.ts': {
     'relearning-not-kept': {
-      source: `replicas.slots.flush(out);`,
+      source: `this.#parts.replicas.slots.flush(out);`,
       replacement: ``,
       why: 'Once the damaged record is replaced the next start knows nothing of it.',
     },
