@@ -123,7 +123,7 @@ describe('a fork of a vault', () => {
   );
 
   it(
-    'runs no action again whose commit arrives with the second copy of a side',
+    "does not repeat an outbox's action if both sides have changed that outbox's receipt",
     inHome(async home => {
       const { sim } = home;
       const [ann, bob] = await begun(home);

@@ -210,7 +210,7 @@ describe('a row that loses a unique value in a merge', () => {
     );
   });
 
-  it('is listed when a continuation returns to its origin', () => {
+  it('is listed with the lost field when a continuation merges into its parent', () => {
     stubs.replace(console, 'warn', () => {});
     const sim = new Simulation({ seed: 1, slotCount: 16 });
     const story = async (): Promise<void> => {

@@ -65,7 +65,7 @@ describe('a collection of two networks that were founded apart', () => {
       }));
   }
 
-  it('keeps what the network has that stays, where both have a row or a unique value', () =>
+  it("keeps the staying network's row if both networks have used a key or a unique value", () =>
     inVirtualTime(async () => {
       const { tabs, meet } = twoNetworks(4);
       const [here, there] = [tasksOf(tabs[0]!), tasksOf(tabs[2]!)];
@@ -79,7 +79,7 @@ describe('a collection of two networks that were founded apart', () => {
       for (const tasks of [here, there]) await tasks.close();
     }));
 
-  it('lets the application decide about these, and goes on if that fails', () =>
+  it('lets onConflict decide collisions of keys and unique values, and goes on if it throws', () =>
     inVirtualTime(async () => {
       const { tabs, meet } = twoNetworks(5);
       const reported: unknown[] = [];

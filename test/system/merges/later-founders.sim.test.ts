@@ -52,7 +52,7 @@ describe('a later founder that meets a continuation (simulated)', function () {
     });
   });
 
-  it('undoes no change when it repeats a merge that was cut off', () => {
+  it('undoes no later edit or deletion when it repeats a merge that was cut off', () => {
     const people = new People({ hasManyFounders: true });
     const { sim } = people;
     const ids = ['deleted early', 'deleted late', 'edited', 'unchanged'];

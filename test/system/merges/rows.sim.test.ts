@@ -50,7 +50,7 @@ async function fillShop({ orders, lines, notes }: ReturnType<typeof shopOf>): Pr
 describe('rows after a merge (simulated)', function () {
   this.timeout(120_000);
 
-  describe('of a cascade', () => {
+  describe('with cascading deletions', () => {
     const lostDeletion = (after: Story<ReturnType<typeof shopOf>>['after']) =>
       reunite(shopOf, {
         before: fillShop,
@@ -59,7 +59,7 @@ describe('rows after a merge (simulated)', function () {
         after,
       });
 
-    it('stay with a parent that is kept, also if they are opened after the choice', () =>
+    it('keep the children of a kept parent, even if their collection is opened after the resolution', () =>
       lostDeletion(async ({ orders, lines, notes }, ring) => {
         await orders.conflicts();
         expect(await orders.resolveConflict(1)).to.equal(true);
@@ -67,7 +67,7 @@ describe('rows after a merge (simulated)', function () {
         expect(await ring.conflicts()).to.deep.equal([]);
       }));
 
-    it('wait for the parent, and go when a person chooses its deletion', () =>
+    it('delete children only after their parent, as when a person chooses its deletion', () =>
       lostDeletion(async ({ orders, lines, notes }, ring, people) => {
         expect(await idsIn(notes)).to.deep.equal([100]);
         const [{ id } = { id: '' }] = await ring.conflicts();
@@ -78,7 +78,7 @@ describe('rows after a merge (simulated)', function () {
       }));
 
     for (const opened of ['orders', 'notes'] as const) {
-      it(`stay if the deletion has lost in a continuation that has opened the ${opened}`, () => {
+      it(`keep the children if the deletion has lost in a continuation that has opened the ${opened}`, () => {
         const people = new People();
         return people.play(async () => {
           const first = await people.come('ann');
@@ -103,7 +103,7 @@ describe('rows after a merge (simulated)', function () {
       });
     }
 
-    it('stay if their insertion and their deletion wait together', () => {
+    it('keep a child whose insertion and deletion wait together', () => {
       const people = new People();
       const ids = [1, 2, 3, 4, 5, 6, 7, 8];
       return people.play(async () => {
@@ -132,7 +132,7 @@ describe('rows after a merge (simulated)', function () {
       });
     });
 
-    it("stay if only the parent's deletion arrives within a former network's copy", () => {
+    it("keep a child if its kept parent's deletion came in a former network's difference", () => {
       const people = new People({ epochMs: EPOCH_MS });
       return people.play(async () => {
         const first = await people.come('ann');
@@ -152,7 +152,7 @@ describe('rows after a merge (simulated)', function () {
       });
     });
 
-    it('follow their parents within one collection, also in a cycle', () =>
+    it('keep or delete children with their parents within one collection, also in a cycle', () =>
       reunite(
         ring =>
           collection(ring, 'tree', { references: { up: { to: 'self', onDelete: 'cascade' } } }),
@@ -170,7 +170,7 @@ describe('rows after a merge (simulated)', function () {
         },
       ));
 
-    it('are named in the conflict if the staying side has deleted them', () =>
+    it("name the children's collections in the conflict if the staying side has deleted the parent", () =>
       reunite(shopOf, {
         before: fillShop,
         ann: ({ orders }) => orders.delete(1),

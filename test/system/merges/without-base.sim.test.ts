@@ -100,7 +100,7 @@ describe('an edit that reaches a network which has continued for good (simulated
     });
   });
 
-  it("is applied if it takes a common change back, but is listed for a row's insertion", () =>
+  it("is applied if it undoes a step that both sides have, but is listed if it undoes a row's insertion", () =>
     changeInserted(
       false,
       async root => {
@@ -172,13 +172,13 @@ describe('an edit that reaches a network which has continued for good (simulated
 
   const readShelf = (ring: Tabring) => newCardsOf(ring).where({ shelf: 0 }).all();
 
-  it('is applied if that network has only upgraded the row', () =>
+  it('is applied if the receiver has only upgraded the row', () =>
     editUpgraded(async (ring, people) => {
       await readShelf(ring);
       await people.go('bob');
     }));
 
-  it('is applied if a continuation of that network has only upgraded the row', () =>
+  it('is applied if a continuation of the receiver has only upgraded the row', () =>
     editUpgraded(async (_, people) => {
       await people.come('eve');
       await people.crash('bob', 'eve');

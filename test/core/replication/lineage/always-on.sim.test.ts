@@ -78,7 +78,7 @@ describe('an older lineage that meets a larger one', () => {
       }));
   }
 
-  it('does not count the always-on peer of the other one', () =>
+  it("does not count the younger lineage's always-on peer as a browser", () =>
     run(4, async sim => {
       const ann = await sim.join(MEMBER);
       await ann.put('settings', 'older');

@@ -62,7 +62,7 @@ describe('the history of an always-on peer', () => {
       });
     }
 
-    it(`shows none after crashes in the middle of writes, seed ${seed}`, async () => {
+    it(`shows no rollback after crashes in the middle of writes, seed ${seed}`, async () => {
       const { sim, notices, join } = club(seed);
       await sim.drive(async () => {
         const tabs: Tabring[] = [];
@@ -88,7 +88,7 @@ describe('the history of an always-on peer', () => {
     });
   }
 
-  it('lets a member step aside only if the network can do without its cells', () => {
+  it('lets a member step aside only if the other owners keep a majority without it', () => {
     const peers = { self: 'a' as PeerId, alwaysOn: 'p' as PeerId };
     const may = (owners: string): boolean =>
       mayStepAside([{ owners: owners.split('') } as unknown as View], peers);

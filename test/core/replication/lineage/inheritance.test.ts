@@ -5,7 +5,7 @@ import { versionOf } from '../handmade-replicas.ts';
 
 const lineageOf = (id: string) => ({ foundedAtMs: 1, id: id as PeerId });
 
-describe('the change that a continuation offers to a recovery', () => {
+describe("a continuation's change in a merge key by key into a lineage that has continued for good", () => {
   const common = { of: lineageOf('root'), version: versionOf(1, 'A') };
   const sibling = { of: lineageOf('sibling'), version: versionOf(2, 'B') };
   const item = { key: 'k', version: versionOf(2, 'C'), value: null, over: null, origins: [common] };

@@ -17,7 +17,7 @@ function continued(self: string, root: string, items: readonly Item[]): Item[] {
 }
 
 describe('a second continuation for good', () => {
-  it('notes the marks of the first network again if it lacks the slot with that note', () => {
+  it('records again that it has marks of the first lineage, if the slot with that record is lost', () => {
     const items = ['a', 'b', 'c', 'd', 'e'].map(key => ({ key, value: encode(key), version }));
     const note = markedKey('first');
     const left = continued('second', 'first', items).filter(

@@ -35,15 +35,15 @@ function keysOfEnd(shape: MergeTarget['shape'], type: 'settled' | 'failed'): str
 }
 
 describe('the end of a merge', () => {
-  it('leaves the note of the delivery to a peer of this release', () => {
+  it('sends only the end record to a peer of this release, which notes the delivery itself', () => {
     expect(keysOfEnd({ degree: 4, slotCount: 4 }, 'settled')).to.deep.equal([overKey(FROM)]);
   });
 
-  it('writes that note first through a peer of an earlier release', () => {
+  it('sends the delivery note before the end record to a peer of release 0.5.0', () => {
     expect(keysOfEnd(null, 'settled')).to.deep.equal([NOTE, overKey(FROM)]);
   });
 
-  it('does not end the lineage without the note', () => {
+  it('sends no end record if the delivery note could not be written', () => {
     expect(keysOfEnd(null, 'failed')).to.deep.equal([NOTE]);
   });
 });

@@ -43,18 +43,18 @@ function viaSibling(before: Bytes, after: Bytes, inRoot: Bytes, written: Written
   };
 }
 
-describe('a change that passes through a continuation which has its result already', () => {
+describe('a change that reaches the root through a continuation which already had the new value', () => {
   const [old, later, latest] = [encode('old'), encode('later'), encode('latest')];
 
-  it('deletes a key that the older copy of that continuation never had', () => {
+  it('deletes the key in the root, although that continuation never had the key', () => {
     expect(viaSibling(later, null, later)).to.deep.equal({ value: null, conflictCount: 0 });
   });
 
-  it('puts back the value of the older copy', () => {
+  it("is applied in the root, although it only restores the value of that continuation's older copy", () => {
     expect(viaSibling(later, old, later)).to.deep.equal({ value: 'old', conflictCount: 0 });
   });
 
-  it('is listed if the ordinary lineage has changed the key again', () => {
+  it('is listed if the root has changed the key again', () => {
     expect(viaSibling(later, null, latest)).to.deep.equal({ value: 'latest', conflictCount: 1 });
   });
 
@@ -77,19 +77,19 @@ function outcomeOf(...deliveries: Step[][]): [unknown, number] {
   return [value && decode(value)?.value, count];
 }
 
-describe('a write that a continuation has found undecided', () => {
+describe('a cut-off write that a continuation has inherited from its parent', () => {
   const [first, second] = [encode('first'), encode('second')];
   const cut = (parent: string, hasTabEnded = true, value = first): Step =>
     cutOffStep(cutOffId(parent, 'name', hasTabEnded), null, value);
   const ofParent = (value: Bytes): Step => newStep('parent.0', FINAL, null, value);
   const deletion = newStep('child.0', FINAL, first, null);
 
-  it('stays deleted, whether the parent delivers it earlier or later', () => {
+  it('stays deleted after the continuation deletes it, whichever lineage merges first', () => {
     expect(outcomeOf([cut('parent'), deletion], [ofParent(first)])).to.deep.equal([null, 0]);
     expect(outcomeOf([ofParent(first)], [cut('parent'), deletion])).to.deep.equal([null, 0]);
   });
 
-  it('is no second addition when the parent delivers the same new number', () => {
+  it('counts once if the parent delivers the same new number', () => {
     const one = encode(1);
     expect(outcomeOf([cut('parent', true, one)], [ofParent(one)])).to.deep.equal([1, 0]);
   });
@@ -103,7 +103,7 @@ describe('a write that a continuation has found undecided', () => {
     expect(outcomeOf([cut('parent'), deletion], [ofParent(second)])).to.deep.equal([null, 1]);
   });
 
-  it('gives way to the later value of an ordinary parent, unless its tab went on or it has changed', () => {
+  it("is replaced by an ordinary parent's later value, if its tab had ended and the key is unchanged", () => {
     const later = copyStep({ author: 'parent', name: '7', isKin: true }, null, second);
     const edit = newStep('child.0', FINAL, first, encode('third'));
     expect(outcomeOf([cut('parent')], [later])).to.deep.equal(['second', 0]);
@@ -111,7 +111,7 @@ describe('a write that a continuation has found undecided', () => {
     expect(outcomeOf([cut('parent'), edit], [later])).to.deep.equal(['third', 1]);
   });
 
-  it('is listed by its own lineage if it may have been confirmed, and applied otherwise', () => {
+  it('is listed in the parent if its tab had ended, and is applied otherwise', () => {
     expect(outcomeOf([cut('root')])).to.deep.equal([null, 1]);
     expect(outcomeOf([cut('root', false)])).to.deep.equal(['first', 0]);
   });
@@ -133,7 +133,7 @@ describe('an insertion that also arrives through a former network', () => {
     expect(outcomeOf([copied], [deletion], [direct])).to.deep.equal([null, 1]);
   });
 
-  it('is applied if only its trail was inherited, also from an old copy, unless it was deleted', () => {
+  it('counts as new if the receiver has inherited only its trail, unless that trail shows a deletion', () => {
     const mayRepeat = (...steps: Step[]): boolean | undefined => {
       const trail = readTrail(null, []);
       for (const step of steps) noteResult(trail, 'former', step);
@@ -144,7 +144,7 @@ describe('an insertion that also arrives through a former network', () => {
     expect([mayRepeat(direct), mayRepeat(direct, deletion)]).to.deep.equal([false, true]);
   });
 
-  it('does not hold back the insertion of another value', () => {
+  it('does not prevent a later insertion of another value', () => {
     const other = newStep('author.0', FINAL, null, encode('second'));
     expect(outcomeOf([copied], [deletion], [other])).to.deep.equal(['second', 0]);
   });
@@ -167,7 +167,8 @@ describe("a former network's insertion of a number that the receiver has too", (
     return [decode(value!)?.value, listed.length > 0];
   }
 
-  it('goes to the hook', () => expect(meet(() => {})).to.eql([2, false]));
+  it('goes to the hook if the receipts show two separate insertions', () =>
+    expect(meet(() => {})).to.eql([2, false]));
 
   it('is listed if an earlier delivery of that network has brought the key', () =>
     expect(meet(trail => inherit(trail, [inserted('5')]))).to.eql([1, true]));
@@ -179,8 +180,8 @@ describe("a former network's insertion of a number that the receiver has too", (
     ]));
 });
 
-describe('the copy of an insertion that its sender has inherited as a cut-off write', () => {
-  it('is old for a receiver without receipts only if the sender has not changed it', () => {
+describe('an insertion that an ordinary lineage has inherited as a cut-off write, and delivers', () => {
+  it('counts as known to a receiver without receipts, unless the sender has changed the value', () => {
     const sender = readTrail(null, ['k']);
     noteResult(sender, 'sender', cutOffStep(cutOffId('root', 'write', true), null, encode(1)));
     const isOld = (value: number): boolean | undefined => {
@@ -192,8 +193,8 @@ describe('the copy of an insertion that its sender has inherited as a cut-off wr
   });
 });
 
-describe('a copy whose mark is the value of another step in the same delivery', () => {
-  it('reaches no hook, because both sides may have taken in the same steps since', () => {
+describe('a difference whose mark is the value of another step in the same delivery', () => {
+  it('is listed without a hook, because both sides may have applied the same steps since the mark', () => {
     const steps = [
       copyStep({ author: 'former', name: '7' }, digestOfState(encode(1)), encode(2)),
       newStep('author.0', FINAL, encode(1), encode(1)),
@@ -209,7 +210,7 @@ describe('a copy whose mark is the value of another step in the same delivery', 
 });
 
 describe('the rest of a step of which the receiver has a part', () => {
-  it("reaches no hook if the copy of the sender's root has brought some of it", () => {
+  it("goes to no hook if the difference of the sender's root includes some of it", () => {
     const trail = readTrail(null, ['k']);
     inherit(trail, [newStep('author.0', 1, null, encode(1))]);
     const steps = [
@@ -223,7 +224,7 @@ describe('the rest of a step of which the receiver has a part', () => {
   });
 });
 
-describe('the change of an ordinary lineage whose receiver has left their common value', () => {
+describe("an ordinary lineage's change of a key whose value in the receiver differs from the mark", () => {
   type Side = { readonly value: Bytes; readonly trail: Bytes };
   const start: Side = { value: encode(1), trail: null };
   const count = (id: string, from: number, stamp = FINAL, to = from + 1): Step =>
@@ -242,12 +243,12 @@ describe('the change of an ordinary lineage whose receiver has left their common
     return [decode(value!)?.value, listed.length > 0];
   }
 
-  it('is applied if both have taken in the same step', () => {
+  it('is applied if both sides have applied the same step since the mark', () => {
     const step = count('author.0', 1);
     expect(meet(take('sender', start, step), take('receiver', start, step))).to.eql([9, false]);
   });
 
-  it('is applied if the sender has more of that step, and listed if it has less', () => {
+  it('is applied if the sender has more of a common step than the receiver, and listed if it has less', () => {
     const [less, more] = [count('author.0', 1, 5), count('author.0', 1, FINAL, 3)];
     expect(meet(take('sender', start, more), take('receiver', start, less))).to.eql([9, false]);
     expect(meet(take('sender', start, less), take('receiver', start, more))).to.eql([3, true]);
@@ -258,7 +259,7 @@ describe('the change of an ordinary lineage whose receiver has left their common
     expect(meet(take('sender', start, one), take('receiver', start, other))).to.eql([2, true]);
   });
 
-  it('is listed if the receiver has changed the result of the step', () => {
+  it('is listed if the receiver has changed the result of the common step', () => {
     const step = count('author.0', 1);
     const receiver = { ...take('receiver', start, step), value: encode(3) };
     expect(meet(take('sender', start, step), receiver)).to.eql([3, true]);
@@ -275,7 +276,7 @@ describe('the change of an ordinary lineage whose receiver has left their common
     expect(meet(take('sender', start, ...steps), receiver)).to.eql([2, true]);
   });
 
-  it('is listed if a step that the sender lacks has taken the receiver back to that result', () => {
+  it('is listed if a step that the sender lacks has taken the receiver back to an earlier result', () => {
     const steps = [count('author.0', 1), count('author.1', 2)];
     const receiver = take('receiver', start, ...steps, count('other.0', 3, FINAL, 2));
     expect(meet(take('sender', start, ...steps), receiver)).to.eql([2, true]);

@@ -46,19 +46,19 @@ describe('a value that a merging peer of release 0.5.0 overwrites', () => {
     ]);
   });
 
-  it('goes to its collection if it is a row', () => {
+  it('is stored as a row record for its collection if it is a row', () => {
     const [key, row] = [storedKey(runOf('a'), '3'), { id: 1, note: 'ours' }];
     const stored = { [key]: row, [boundsKeyOf(key)]: { partition: runOf('a') } };
     const [commit] = overwrite(stored, key, { id: 1, note: 'blind' });
     expect(parseRowRecord(commit![1]!)?.after).to.deep.equal(encode(row));
   });
 
-  it('stays if it names a run, whose rows would vanish with it', () => {
+  it('is kept if it is a directory entry, because the rows of its run would be lost', () => {
     const key = storedKey(DIRECTORY, '3');
     expect(overwrite({ [key]: { run: runOf('a') } }, key, { run: runOf('b') })).to.deep.equal([]);
   });
 
-  it('is not listed for a later release, whose peer does that itself', () => {
+  it('is not listed by the receiver if the sender runs a later release, which lists it itself', () => {
     expect(decoded(overwrite({ k: 'ours' }, 'k', 'blind', 'keys'))).to.deep.equal([['blind']]);
   });
 });

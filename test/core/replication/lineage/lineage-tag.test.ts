@@ -17,8 +17,8 @@ const versions: fc.Arbitrary<Version> = fc.record({
   incarnation: fc.nat(1_000),
 });
 
-describe('writers of what is put back from another network', () => {
-  it('are writers of versions, the same every time, and tell where they are from', () => {
+describe("the tag that a merge key by key stores as a version's writer", () => {
+  it('is a valid writer, is deterministic, and identifies the sending lineage', () => {
     fc.assert(
       fc.property(lineages, lineages, versions, versions, (from, other, mine, theirs) => {
         const tag = { ...theirs, writer: tagOf(from, mine) };
@@ -31,7 +31,7 @@ describe('writers of what is put back from another network', () => {
     );
   });
 
-  it('are others for other versions', () => {
+  it('differs for different versions', () => {
     fc.assert(
       fc.property(lineages, versions, versions, (from, mine, other) => {
         const isSame = compareVersions(mine, other) === 0;
