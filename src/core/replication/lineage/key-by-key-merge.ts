@@ -298,7 +298,7 @@ export class KeyByKeyMerge {
 
   /** The value that the key is to have; null for none. The loser is stored, unless the application decides. */
   #resolve(job: Job, key: string, { mine, theirs, isBlind }: Conflict): Uint8Array | null {
-    // Merging two sets loses no element: one that was only removed there reappears.
+    // A set keeps an element that either side has, unless the change is a blind removal.
     if (isElement(key) || (isBlind && !theirs)) return mine ?? (isBlind ? null : theirs);
     const told = toldKey(key);
     const [fallback, loser] = isBlind ? [mine, theirs] : [theirs, mine];

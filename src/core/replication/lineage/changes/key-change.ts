@@ -153,7 +153,7 @@ function combine(
     isEqual && !isBlind && !mayBeKnown && hasNewNumber(valueOfState(before), valueOfState(mine));
   const isUnchanged = isSameState(before, mine) && !rewritesDeleted(due, theirs);
   if (isUnchanged || (isEqual && !isSum)) return { kept: theirs };
-  // Merging two sets loses no element: one that was only removed there reappears.
+  // A set keeps an element that either side has, unless the change is a blind removal.
   if (isElement(key) || (isBlind && !theirs)) return { kept: mine ?? (isBlind ? null : theirs) };
   const fallback = isBlind ? mine : theirs;
   const isReported = !isEqual && (mine !== null || isBlind);
