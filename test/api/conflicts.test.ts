@@ -194,7 +194,7 @@ describe('the conflicts of a merge', () => {
     });
   });
 
-  it('have a row whose combined fields would be too large', () => {
+  it('include a row whose combined fields would exceed the size limit', () => {
     const text = 'x'.repeat(600_000);
     const notesOf = ({ ring }: Page) => collection(ring, 'notes');
     return apart({

@@ -132,6 +132,12 @@ describe('a collection after a merge', () => {
       }));
   }
 
+  it('keeps one row and lists nothing if both founders have equal rows with a number', () =>
+    merge({ older: [booking('same')], younger: [booking('same')] }, async ({ older }) => {
+      assert.deepEqual(await older.bookings.conflicts(), []);
+      assert.deepEqual(await ids(older.bookings), ['same']);
+    }));
+
   it('takes the rows over in an idle tab without a live query', () =>
     merge(
       rows,

@@ -73,7 +73,7 @@ describe('people who continue with tabs of release 0.5.0 (simulated)', function 
     ]);
   });
 
-  it('find the edits listed if a split has moved their rows', async () => {
+  it('find their edits listed if a split in the staying network has moved the rows', async () => {
     expect(await editDeleted(true)).to.have.deep.members([
       { key: 'note', kept: 'Dia', other: undefined },
       { key: 900, kept: undefined, other: { id: 900, by: 'Dia' } },

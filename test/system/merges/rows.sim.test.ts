@@ -200,7 +200,27 @@ describe('rows after a merge (simulated)', function () {
     });
   });
 
-  it("are in the ring's list if they break a constraint, and no choice changes them", () =>
+  it('are listed as a whole if their combined fields would take a unique value', () =>
+    reunite(ring => collection(ring, 'seats', { unique: { place: ['row', 'seat'] } }), {
+      before: seats =>
+        seats.insertAll([
+          { id: 1, row: 'A', seat: 'left' },
+          { id: 2, row: 'B', seat: 'right' },
+        ]),
+      ann: seats => seats.update(1, { row: 'B' }),
+      bob: seats => seats.update(1, { seat: 'right' }),
+      async after(seats, ring) {
+        await seats.ready();
+        expect((await ring.conflicts()).map(({ kept, other }) => [kept, other])).to.deep.equal([
+          [
+            { id: 1, row: 'B', seat: 'left' },
+            { id: 1, row: 'A', seat: 'right' },
+          ],
+        ]);
+      },
+    }));
+
+  it('are listed if they break a constraint, and resolving the conflict changes no row', () =>
     reunite(
       ring => {
         const rooms = collection(ring, 'rooms');
