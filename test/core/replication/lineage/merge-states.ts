@@ -11,7 +11,7 @@ export function bytesOf(value: Shown): Uint8Array | null {
 }
 
 export function shown(bytes: Uint8Array | null | undefined): Shown {
-  return bytes ? (decode(bytes)?.value as Value) : undefined;
+  return bytes ? decode(bytes)?.value : undefined;
 }
 
 /** The losing value of each conflict that these writes list. */
