@@ -132,6 +132,12 @@ describe('a collection after a merge', () => {
       }));
   }
 
+  it('keeps one row and lists nothing if both founders have equal rows with a number', () =>
+    merge({ older: [booking('same')], younger: [booking('same')] }, async ({ older }) => {
+      assert.deepEqual(await older.bookings.conflicts(), []);
+      assert.deepEqual(await ids(older.bookings), ['same']);
+    }));
+
   it('takes the rows over in an idle tab without a live query', () =>
     merge(
       rows,
@@ -210,7 +216,7 @@ describe('a row that loses a unique value in a merge', () => {
     );
   });
 
-  it('is listed when a continuation returns to its origin', () => {
+  it('is listed with the lost field when a continuation merges into its parent', () => {
     stubs.replace(console, 'warn', () => {});
     const sim = new Simulation({ seed: 1, slotCount: 16 });
     const story = async (): Promise<void> => {
