@@ -17,8 +17,8 @@ export const detectorArea: Area = {
         why: 'Not even eventually accurate.',
       },
       'silence-never-suspected': {
-        source: `if (!isCertain && silenceMs <= allowedMs * (1 - watch.evidence)) return;`,
-        replacement: `if (!isCertain) return;`,
+        source: `if (silenceMs <= allowedMs * (1 - watch.evidence)) return;`,
+        replacement: `return;`,
         why: 'Not complete: a crash without a witness is never noticed.',
       },
       'patience-does-not-grow': {
@@ -32,12 +32,12 @@ export const detectorArea: Area = {
         why: 'A peer whose answers take seconds is suspected between any two of them.',
       },
       'throttled-tab-judges-whom-it-never-asked': {
-        source: `if (isLate && !wasAsked) {`,
+        source: `if (isLate && !wasPinged) {`,
         replacement: `if (isLate && peer === null) {`,
         why: 'Two hidden tabs, whose timers fire once a minute, suspect each other once a minute.',
       },
       'sleeper-judges-at-once': {
-        source: `      watch.lastHeardMs = out.now - this.#pingMs(watch); // It is to be pinged at once.\n`,
+        source: `      watch.lastHeardMs = out.now - this.#pingPeriodMs(watch);\n`,
         replacement: ``,
         why: 'A tab that was frozen takes its own sleep for the silence of all others.',
       },
