@@ -1,22 +1,11 @@
 import { Alarm } from '../kernel/alarm.ts';
-import { distance, inOpenClosed, inOpenOpen, type Id } from '../kernel/identifier.ts';
-import {
-  RELAXED_MS,
-  remember,
-  type Hold,
-  type Outbox,
-  type PeerId,
-  type PeerRef,
-} from '../kernel/machine.ts';
+import type { Id } from '../kernel/identifier.ts';
+import { RELAXED_MS, remember, type Hold, type Outbox, type PeerId } from '../kernel/machine.ts';
 import { HOPS_MAX } from '../kernel/schema.ts';
 import { UsualTime } from '../kernel/usual-time.ts';
-import type { FailureDetector } from '../ring/failure-detector.ts';
-import type { LinkTable } from '../ring/link-table.ts';
 import type { RingState } from '../ring/ring-state.ts';
-import { FINGER_CONFIG } from './finger-table.ts';
 import type { BadFinger } from './finger-message.ts';
-import { levelWidths } from './ideals.ts';
-import { chooseHop } from './next-hop.ts';
+import { PathSearch, type SearchParts, type Shortcuts } from './path-search.ts';
 import {
   MOVING_MS,
   type Answer,
@@ -31,6 +20,7 @@ export type Delivery<Payload> = {
   readonly payload: Payload;
   /** The way the message came, the origin first: `answer` sends back along it. */
   readonly trail: readonly PeerId[];
+  /** The origin's number for the request; null for a message that was sent once. */
   readonly request: number | null;
   /** The run of the peer that sent it. */
   readonly incarnation: number;
@@ -61,75 +51,8 @@ const ROUTER_CONFIG: RouterConfig = {
 /** What a payload of this peer waits for before it is sent; `isAnswer`: it is an answer, not a message to a key. */
 export type HoldOf<Payload> = (payload: Payload, isAnswer: boolean) => Hold;
 
-/** Peers to route by besides the neighbours. */
-export interface Shortcuts {
-  /** Distant peers that links are kept to. */
-  known(): Iterable<PeerRef>;
-  /** The ideal identifier that the peer is a finger for; null when it is none. */
-  idealOf(peer: PeerId): Id | null;
-  /** `from` sent a message to this peer as its finger for `ideal`. */
-  onUsed(from: PeerId, ideal: Id, out: Outbox<BadFinger, never>): void;
-}
-
-/**
- * Maximum number of peers that a message passes: some ten on the way to a key among ten thousand peers with
- * arity 2, and as many again behind it. A key that no peer claims for the moment must not be searched for at
- * every peer; the search is repeated instead.
- */
-const WALK_MAX = 24;
-
-/**
- * Maximum number of peers that a message for one peer only passes behind the place where that peer should be. A
- * peer that is not met there soon is gone, or far from it, and is then looked up by its id.
- */
-const ONLY_WALK_MAX = 5;
-
-/** Called once: with the answer and the peer it came from, or null when the deadline has passed. */
+/** Called once: with the answer, or with null when the deadline has passed. */
 export type OnAnswer<Payload> = (payload: Payload | null) => void;
-
-/**
- * A request found no target: no peer claims the key, or the one peer that it is for is not there. One request
- * at a time goes on searching, ever less often, on behalf of all requests for that target. So a peer that is
- * gone costs no more messages, however many requests there are.
- */
-type Miss = {
-  count: number;
-  dueMs: number;
-  /** The number of the request that is searching; null while all wait. */
-  by: number | null;
-};
-
-const MISS_COUNT_MAX = 1_024;
-
-/** Maximum numbers of peers whose answer times are remembered, and of expired requests that may still be answered. */
-const USUAL_COUNT_MAX = 256;
-const GIVEN_UP_COUNT_MAX = 256;
-
-/** Maximum answer timeout for a slow peer. */
-const PATIENCE_MS_MAX = 10_000;
-
-/** The longest pause between two searches, as a multiple of the first. */
-const MISS_GROWTH_MAX = 16;
-
-type Request<Payload> = {
-  readonly key: Id;
-  readonly payload: Payload;
-  readonly only: PeerId | null;
-  readonly via: PeerId | null;
-  deadlineMs: number;
-  /** It or its answer is bulk, so its duration says nothing about round trips. */
-  isBulky: boolean;
-  readonly onMoving: RequestOptions['onMoving'];
-  readonly onAnswer: OnAnswer<Payload>;
-  readonly hasRetries: boolean;
-  sentMs: number;
-  /** When it was first sent on its current way; null once that way has failed. */
-  firstMs: number | null;
-  dueMs: number;
-  tries: number;
-  /** First hops that it was sent to, the latest last: the earlier ones brought no answer, and may have crashed. */
-  hops: readonly PeerId[];
-};
 
 export type RequestOptions = {
   readonly timeoutMs: number;
@@ -137,6 +60,7 @@ export type RequestOptions = {
   readonly only?: PeerId | null;
   /** The first hop of a peer that has no place on the ring yet. */
   readonly via?: PeerId;
+  /** False: the request is sent once, and then only waits for its answer or its deadline. */
   readonly hasRetries?: boolean;
   /** The request or its answer is on its way: a repetition is useless for this long. */
   readonly onMoving?: (forMs: number) => void;
@@ -159,82 +83,178 @@ export interface ModuleRouter<Request, Routed = Request> {
   handOn(to: PeerId, delivery: Delivery<Routed>): boolean;
 }
 
-/** The next hop of a message, with the fields that it is sent with. */
-type Step = { readonly peer: PeerId; readonly root: PeerId | null; readonly ideal: Id | null };
+/**
+ * Maximum number of peers that a message passes: some ten on the way to a key among ten thousand peers with
+ * arity 2, and as many again behind it. A key that no peer claims for the moment must not be searched for at
+ * every peer; the search is repeated instead.
+ */
+const WALK_MAX = 24;
+
+/**
+ * Maximum number of peers that a message for one peer only passes behind the place where that peer should be. A
+ * peer that is not met there soon is gone, or far from it, and is then looked up by its id.
+ */
+const ONLY_WALK_MAX = 5;
+
+/** Maximum number of targets that are remembered as not found. */
+const MISS_COUNT_MAX = 1_024;
+
+/** The longest pause between two searches, as a multiple of `retryMs`. */
+const MISS_GROWTH_MAX = 16;
+
+/** Maximum number of peers whose answer times are remembered. */
+const USUAL_COUNT_MAX = 256;
+
+/** Maximum number of expired requests that are remembered, in case their answers still come. */
+const EXPIRED_COUNT_MAX = 256;
+
+/** Maximum answer timeout for a slow peer. */
+const PATIENCE_MS_MAX = 10_000;
+
+/** The n-th try of a request waits n answer timeouts, up to this many. */
+const BACKOFF_MAX = 4;
+
+/** The answer timeout tends towards this multiple of the time that answers take. */
+const TIMEOUT_MARGIN = 4;
+
+/** The weight of one measurement in the answer timeout. */
+const TIMEOUT_GAIN = 1 / 8;
+
+/** A request of this peer that waits for its answer. */
+type Request<Payload> = {
+  readonly key: Id;
+  readonly payload: Payload;
+  readonly only: PeerId | null;
+  readonly via: PeerId | null;
+  readonly hasRetries: boolean;
+  readonly onMoving: RequestOptions['onMoving'];
+  readonly onAnswer: OnAnswer<Payload>;
+  /** When it expires. */
+  deadlineMs: number;
+  /** When it is tried next. */
+  dueMs: number;
+  /** How often it has been sent. */
+  tries: number;
+  /** When it was last sent. */
+  sentMs: number;
+  /** When it was made; null once a try is known to be lost, because the time since then says nothing about peers. */
+  firstMs: number | null;
+  /** It or its answer is large, so its duration says nothing about round trips. */
+  isBulky: boolean;
+  /** First hops that it was sent to, the latest last: the earlier ones brought no answer, and may have crashed. */
+  hops: readonly PeerId[];
+};
+
+/** A target was not found: no peer claims the key, or the one peer that a request is for is not there. */
+type Miss = {
+  /** The searches that have failed. */
+  count: number;
+  /** When the next search may begin. */
+  dueMs: number;
+  /** The number of the request that is searching; null while all wait. */
+  searcher: number | null;
+};
+
+/** A message on its way back to an origin: an answer, or the report of a failure. */
+type Returning<Payload> = Exclude<RouteMessage<Payload>, { type: 'route.forward' }>;
 
 type Out<Payload> = Outbox<RouteMessage<Payload> | BadFinger, never>;
 
 /**
- * Recursive greedy routing with a step back. A message goes to ever nearer peers before its key. The last of
- * them, the root, sends it to its successor. If the successor's range begins after the key, the message goes
- * back along the branch until it meets the owner of the key. Where a branch ends without the owner, the message
- * returns the way it came, one peer at a time, and tries what is left there; when it is back at the root, the
- * next successor's branches are tried. Answers return along the trail, without new links. (Mejías and Van Roy
- * 2008.)
+ * Takes a message to its **target**, and the answer back to its **origin**. The target is the peer whose range has
+ * the message's key, or the `only` peer that the message names, which is then searched for at that key. No peer knows
+ * the whole way, and any peer on it may crash.
  *
- * The trail lists the whole walk, so every peer in it has been tried, and the peer before this one's first
- * mention is the one that the message first came from. Each step leads to a peer never visited or back to that
- * one, so every search ends; `WALK_MAX` bounds it.
+ * In the usual case:
  *
- * Only the owner of a key ever says that the key is its own: a wrong finger makes a way longer, but no answer
- * wrong. Requests are repeated, by another first hop, until they are answered or expire: receivers must handle
- * them idempotently.
+ * 1. The origin calls `request`, which numbers the request and sends it.
+ * 2. Each peer on the way adds itself to the message's **trail**, and passes it on (`#route`). `PathSearch` chooses
+ *    the hop. These peers remember nothing about the message.
+ * 3. The target delivers the payload to its module, which calls `answer`.
+ * 4. The answer returns along the trail, so it needs no new link (`#sendBack`), and ends the request (`#onReturn`).
+ *
+ * If no answer comes in time, the origin repeats the request through another first hop. That timeout follows the
+ * measured answer times. A peer that finds no way on reports `route.failed`, and the origin then repeats sooner.
+ *
+ * Invariants:
+ *
+ * 1. A peer delivers a message only if it is the target by its own range or id. An outdated finger makes a way
+ *    longer, but no answer wrong.
+ * 2. Every search ends, after `WALK_MAX` peers at most.
+ * 3. `onAnswer` is called exactly once: with the first answer, or with null after the deadline. A request may be
+ *    delivered several times, even after that, so its handler must be idempotent.
+ * 4. While a target is not found, one request at a time searches for it, ever less often, on behalf of all. So a
+ *    peer that is gone does not cost more messages because more requests wait for it.
+ * 5. A payload that promises something leaves only when this peer's earlier writes are durable (`holdOf`), even if it
+ *    is an answer to this peer itself.
  */
 export class Router<Payload> {
   readonly #ring: RingState;
-  readonly #links: LinkTable;
-  readonly #detector: FailureDetector;
+  readonly #search: PathSearch;
+  readonly #shortcuts: Shortcuts;
   readonly #config: RouterConfig;
   readonly #deliver: (delivery: Delivery<Payload>) => void;
   readonly #holdOf: HoldOf<Payload>;
   readonly #isAnsweredLazily: (payload: Payload) => boolean;
-  readonly #isHidden: (peer: PeerId) => boolean;
-  readonly #shortcuts: Shortcuts;
-  readonly #arity: number;
-  readonly #widths: readonly number[];
-  readonly #requests = new Map<number, Request<Payload>>();
-  readonly #misses = new Map<string, Miss>();
+  /** Messages that wait until this peer has joined. */
   #deferred: Forward<Payload>[] = [];
-  /** Drawn at random at the first request: a late answer must not match a request of this peer's next run. */
+  /** This peer's unanswered requests, by number. */
+  readonly #requests = new Map<number, Request<Payload>>();
+  /** The number of the next request; 0 before the first. */
   #nextRequest = 0;
+  /** The targets that were not found, by `targetOf`. */
+  readonly #misses = new Map<string, Miss>();
+  /** The time after which a request is first repeated. */
   #answerMs: number;
   /** How long single peers take to answer requests that are for them only. */
-  readonly #usual = new Map<PeerId, UsualTime>();
+  readonly #usualTimes = new Map<PeerId, UsualTime>();
   /** Requests that expired without an answer: a late answer still tells how long it took. */
-  readonly #givenUp = new Map<number, Request<Payload>>();
+  readonly #expired = new Map<number, Request<Payload>>();
   readonly #alarm = new Alarm('router.requests');
 
-  constructor(parts: {
-    ring: RingState;
-    links: LinkTable;
-    detector: FailureDetector;
-    shortcuts: Shortcuts;
-    deliver: (delivery: Delivery<Payload>) => void;
-    /** Without it no payload waits for anything. */
-    holdOf?: HoldOf<Payload>;
-    /** Whether the answer to a request waits for a group commit: the request is not repeated meanwhile. */
-    isAnsweredLazily?: (payload: Payload) => boolean;
-    /** Whether the peer may stop at any moment. */
-    isHidden?: (peer: PeerId) => boolean;
-    config?: RouterConfig;
-    /** The arity of the fingers. */
-    arity?: number;
-  }) {
+  constructor(
+    parts: SearchParts & {
+      deliver: (delivery: Delivery<Payload>) => void;
+      /** Without it no payload waits for anything. */
+      holdOf?: HoldOf<Payload>;
+      /** Whether the answer to a request waits for a group commit: the request is not repeated meanwhile. */
+      isAnsweredLazily?: (payload: Payload) => boolean;
+      config?: RouterConfig;
+    },
+  ) {
     this.#ring = parts.ring;
-    this.#links = parts.links;
-    this.#detector = parts.detector;
     this.#shortcuts = parts.shortcuts;
     this.#deliver = parts.deliver;
     this.#holdOf = parts.holdOf ?? (() => 'none');
     this.#isAnsweredLazily = parts.isAnsweredLazily ?? (() => false);
-    this.#isHidden = parts.isHidden ?? (() => false);
     this.#config = parts.config ?? ROUTER_CONFIG;
-    this.#arity = parts.arity ?? FINGER_CONFIG.arity;
-    this.#widths = levelWidths(this.#arity);
+    this.#search = new PathSearch(parts, this.#config);
     this.#answerMs = this.#config.answerMs;
   }
 
-  /** Sends once, without an answer. `only`: deliver to this peer, wherever the key may lead. */
+  /** The current answer timeout, adapted to the answers that came. */
+  get answerMs(): number {
+    return this.#answerMs;
+  }
+
+  /** The time after which a peer can be taken not to answer a request addressed to it; 0 if none was measured. */
+  patienceMs(peer: PeerId): number {
+    return Math.min(this.#usualTimes.get(peer)?.longMs ?? 0, PATIENCE_MS_MAX);
+  }
+
+  /** The number of unanswered requests. */
+  get pendingCount(): number {
+    return this.#requests.size;
+  }
+
+  /** The best linked peer towards `key`, leaving out those that were tried; null if there is none. */
+  nextHop(key: Id, tried: readonly PeerId[]): PeerId | null {
+    return this.#search.nextHop(key, tried);
+  }
+
+  // Sending
+
+  /** Sends a message once. It may be lost, and the router waits for no answer. The options are those of a request. */
   send(
     key: Id,
     payload: Payload,
@@ -243,10 +263,10 @@ export class Router<Payload> {
   ): void {
     const message = this.#newForward({ key, payload, request: null, only: options.only ?? null });
     if (options.via) this.#sendOn(options.via, message, out);
-    else this.#route(message, null, out);
+    else this.#route(message, out);
   }
 
-  /** Sends a request to the peer responsible for `key`, and repeats it until it is answered or expires. */
+  /** Sends a request to its target, and repeats it until it is answered or expires. */
   request(
     key: Id,
     payload: Payload,
@@ -254,133 +274,76 @@ export class Router<Payload> {
     onAnswer: OnAnswer<Payload>,
     out: Out<Payload>,
   ): void {
+    // The numbers begin at random, so that a late answer to this peer's former run matches no request of this one.
     if (this.#nextRequest === 0) this.#nextRequest = 1 + Math.floor(out.random() * 2 ** 48);
-    const number = this.#nextRequest++;
+    const number = this.#nextRequest;
+    this.#nextRequest += 1;
+
     const request: Request<Payload> = {
       key,
       payload,
       only: options.only ?? null,
       via: options.via ?? null,
-      deadlineMs: out.now + options.timeoutMs,
-      isBulky: false,
+      hasRetries: options.hasRetries ?? true,
       onMoving: options.onMoving,
       onAnswer,
-      hasRetries: options.hasRetries ?? true,
-      sentMs: out.now,
-      firstMs: out.now,
+      deadlineMs: out.now + options.timeoutMs,
       dueMs: 0,
       tries: 0,
+      sentMs: out.now,
+      firstMs: out.now,
+      isBulky: false,
       hops: [],
     };
     this.#requests.set(number, request);
-    this.#try(number, request, out);
+    this.#sendRequest(number, request, out);
     this.#setTimer(out);
   }
 
-  /** Answers a delivered message, back along its trail. */
-  answer({ payload, request, trail }: Reply<Payload>, out: Out<Payload>): void {
-    const hold = this.#holdOf(payload, true);
-    this.#sendBack({ type: 'route.answer', request, trail: [...trail], payload }, out, hold);
-  }
-
-  /** Forwards a delivered message to a peer that answers in this one's place. */
-  handOn(to: PeerId, delivery: Delivery<Payload>, out: Out<Payload>): boolean {
-    if (!this.#isUsable(to) || delivery.trail.length >= HOPS_MAX) return false;
-    const { key, payload, request, incarnation } = delivery;
-    const self = this.#ring.self.peer;
-    const trail = [...delivery.trail, self];
-    const rest = { request, only: to, root: self, ideal: null, trail, incarnation };
-    out.send(to, { type: 'route.forward', key, payload, ...rest });
-    return true;
-  }
-
-  onMessage(from: PeerId, message: RouteMessage<Payload>, out: Out<Payload>): void {
-    if (message.type !== 'route.forward') return this.#onReturn(message, out);
-    if (message.trail.at(-1) !== from) return out.count('route.forgedTrail');
-    if (message.ideal !== null) this.#shortcuts.onUsed(from, message.ideal, out);
-    this.#route(message, from, out);
-  }
-
-  onTimer(out: Out<Payload>): void {
-    this.#alarm.reset();
-    for (const [number, request] of [...this.#requests]) {
-      if (request.deadlineMs <= out.now) {
-        remember(this.#givenUp, number, request, GIVEN_UP_COUNT_MAX);
-        this.#finish(number, request, null);
-      } else if (request.dueMs <= out.now) this.#try(number, request, out);
+  /** Makes the first or a further try of a request, and sets when the next one is due. */
+  #sendRequest(number: number, request: Request<Payload>, out: Out<Payload>): void {
+    // A request without retries has had its one try, and only waits for its deadline.
+    if (request.tries > 0 && !request.hasRetries) {
+      request.dueMs = request.deadlineMs;
+      return;
     }
-    this.#setTimer(out);
-  }
 
-  /** Postpones the repetitions and timeouts of requests that are on their way over a slow link. */
-  onMoving({ requests, hasArrived }: RoutingMoving, out: Out<Payload>): void {
-    const forMs = hasArrived ? this.#answerMs : MOVING_MS;
-    for (const number of requests) {
-      const request = this.#requests.get(number);
-      if (!request) continue;
-      request.isBulky = true;
-      request.dueMs = out.now + forMs;
-      request.deadlineMs = Math.max(request.deadlineMs, out.now + MOVING_MS);
-      request.onMoving?.(forMs);
+    // Requests for a target that was not found take turns (invariant 4). The one whose turn it is keeps the others
+    // waiting for one answer timeout, and may itself repeat meanwhile.
+    const miss = this.#missOf(request);
+    if (miss) {
+      const mustWait = miss.dueMs > out.now && miss.searcher !== number;
+      if (mustWait) {
+        request.dueMs = miss.dueMs;
+        return;
+      }
+      miss.searcher = number;
+      miss.dueMs = out.now + this.#answerMs;
     }
-    this.#setTimer(out);
+
+    // A repetition only adds to the load of a slow peer. So the wait is longer for a peer that is known to be slow,
+    // for an answer that waits for a group commit, and with each try.
+    const { key, payload, only } = request;
+    request.tries += 1;
+    request.sentMs = out.now;
+    const answerMs = Math.max(this.#answerMs, only === null ? 0 : this.patienceMs(only));
+    const heldMs = this.#isAnsweredLazily(payload) ? RELAXED_MS : 0;
+    request.dueMs = out.now + heldMs + answerMs * Math.min(request.tries, BACKOFF_MAX);
+
+    const message = this.#newForward({ key, payload, request: number, only });
+    if (request.via === null) this.#route(message, out, request);
+    else this.#sendOn(request.via, message, out);
   }
 
-  /** This peer has its place: routes the messages that waited for that. */
-  onJoined(out: Out<Payload>): void {
-    const deferred = this.#deferred;
-    this.#deferred = [];
-    for (const message of deferred) this.#route(message, message.trail.at(-1) ?? null, out);
-  }
-
-  /** A link is gone: unanswered requests that were sent over it take another way at once. */
-  onLost(peer: PeerId, out: Out<Payload>): void {
-    for (const request of this.#requests.values()) {
-      if (request.hops.at(-1) !== peer) continue;
-      request.firstMs = null;
-      request.dueMs = Math.min(request.dueMs, out.now);
-    }
-    this.#setTimer(out);
-  }
-
-  /** Requests for this peer only that had not found it are sent over the new link. */
-  onLinkUp(peer: PeerId, out: Out<Payload>): void {
-    for (const request of this.#requests.values()) {
-      if (request.only === peer) this.#onMet(placeOf(request), out);
-    }
-  }
-
-  /** The best linked peer towards `key`, leaving out those that were tried; null if there is none. Hidden peers come last. */
-  nextHop(key: Id, tried: readonly PeerId[]): PeerId | null {
-    const { self, succ } = this.#ring;
-    const { prefersNear } = this.#config;
-    const hop = chooseHop(this.#known(), {
-      self,
-      key,
-      widths: this.#widths,
-      arity: this.#arity,
-      reach: distance(self.position, succ.position),
-      isUsable: ({ peer }) => this.#isUsable(peer) && !tried.includes(peer),
-      roundTripMs: ({ peer }) => (prefersNear ? this.#detector.roundTripMs(peer) : null),
-    });
-    if (!hop) return null;
-    const isAvoided = this.#isHidden(hop.peer) && hop.position !== key;
-    const other = isAvoided ? this.nextHop(key, [...tried, hop.peer]) : null;
-    return other === null || this.#isHidden(other) ? hop.peer : other;
-  }
-
-  /** The current answer timeout, adapted to the answers that came. */
-  get answerMs(): number {
-    return this.#answerMs;
-  }
-
-  /** The time after which a peer can be taken not to answer a request addressed to it. */
-  patienceMs(peer: PeerId): number {
-    return Math.min(this.#usual.get(peer)?.longMs ?? 0, PATIENCE_MS_MAX);
-  }
-
-  get pendingCount(): number {
-    return this.#requests.size;
+  /**
+   * The failed search that holds this request back, if any. None does if the request has a way of its own: a given
+   * first hop, or a link to the one peer that it is for.
+   */
+  #missOf(request: Request<Payload>): Miss | null {
+    const { only, via } = request;
+    const hasOwnWay = via !== null || (only !== null && this.#search.isUsable(only));
+    if (hasOwnWay) return null;
+    return this.#misses.get(targetOf(request)) ?? null;
   }
 
   #newForward(
@@ -390,47 +353,187 @@ export class Router<Payload> {
     return { type: 'route.forward', ...fields, root: null, ideal: null, trail: [], incarnation };
   }
 
-  #try(number: number, request: Request<Payload>, out: Out<Payload>): void {
-    if (request.tries > 0 && !request.hasRetries) {
-      request.dueMs = request.deadlineMs;
+  // Forwarding
+
+  onMessage(from: PeerId, message: RouteMessage<Payload>, out: Out<Payload>): void {
+    if (message.type !== 'route.forward') {
+      this.#onReturn(message, out);
       return;
     }
-    if (this.#isSoughtByOther(number, request, out)) return;
-    request.tries += 1;
-    request.sentMs = out.now;
-    const { key, payload, only } = request;
-    const answerMs = Math.max(this.#answerMs, only === null ? 0 : this.patienceMs(only));
-    const heldMs = this.#isAnsweredLazily(payload) ? RELAXED_MS : 0;
-    request.dueMs = out.now + heldMs + answerMs * Math.min(request.tries, 4);
-    const message = this.#newForward({ key, payload, request: number, only });
-    if (request.via !== null) return this.#sendOn(request.via, message, out);
-    this.#route(message, null, out, request);
+
+    // The search and the answer both rely on the trail, and every sender adds itself to it.
+    if (message.trail.at(-1) !== from) {
+      out.count('route.forgedTrail');
+      return;
+    }
+
+    // The sender has used this peer as a finger. The finger table corrects it if another peer is the right one.
+    if (message.ideal !== null) this.#shortcuts.onUsed(from, message.ideal, out);
+    this.#route(message, out);
+  }
+
+  /** Delivers a message here, or sends it one hop on. `request` is given if this peer is trying a request of its own. */
+  #route(message: Forward<Payload>, out: Out<Payload>, request?: Request<Payload>): void {
+    const ring = this.#ring;
+    const { key, payload, only, trail, incarnation } = message;
+
+    // A joiner's range is its own from the moment at which its successor gives it away. So a message for that range
+    // can overtake the answer that tells the joiner.
+    if (ring.standing === 'joining') {
+      this.#defer(message, out);
+      return;
+    }
+
+    // A message for one peer is delivered there, wherever that peer stands, and never to the key's owner instead.
+    const isTarget = only === null ? ring.isResponsible(key) : only === ring.self.peer;
+    if (isTarget) {
+      this.#deliver({ key, payload, trail, request: message.request, incarnation });
+      return;
+    }
+
+    if (hasGoneTooFar(message)) {
+      this.#fail(message, 'route.tooFar', out);
+      return;
+    }
+
+    const avoid = request?.hops ?? [];
+    const next = this.#search.choose(message, avoid);
+    if (!next) {
+      this.#fail(message, 'route.noWay', out);
+      return;
+    }
+
+    // A request tries all first hops before it uses one again, because several may have crashed. Once it has to use
+    // one again, the list begins anew.
+    if (request) request.hops = avoid.includes(next.peer) ? [next.peer] : [...avoid, next.peer];
+    this.#sendOn(next.peer, { ...message, root: next.root, ideal: next.ideal }, out);
+  }
+
+  /** Sends a message to its next hop, with this peer added to its trail. */
+  #sendOn(to: PeerId, message: Forward<Payload>, out: Out<Payload>): void {
+    // Only this peer's own payload can depend on its writes. A forwarded one has waited at its origin.
+    const isOwn = message.trail.length === 0;
+    const hold = isOwn ? this.#holdOf(message.payload, false) : 'none';
+    out.send(to, { ...message, trail: [...message.trail, this.#ring.self.peer] }, hold);
+  }
+
+  /** Keeps a message until this peer has joined. If too many wait, it fails, and a request is repeated later. */
+  #defer(message: Forward<Payload>, out: Out<Payload>): void {
+    if (this.#deferred.length < this.#config.deferredCountMax) this.#deferred.push(message);
+    else this.#fail(message, 'route.deferredOverflow', out);
+  }
+
+  /** This peer has its place: routes the messages that waited for that. */
+  onJoined(out: Out<Payload>): void {
+    const deferred = this.#deferred;
+    this.#deferred = [];
+    for (const message of deferred) this.#route(message, out);
   }
 
   /**
-   * Whether the request has to wait, for another request that is searching for the same target, or for the next
-   * search.
+   * Passes a delivered message to a linked peer, which answers the origin in this one's place. Returns false if that
+   * peer is out of reach, or if the trail has no room for another hop.
    */
-  #isSoughtByOther(number: number, request: Request<Payload>, out: Out<Payload>): boolean {
-    const miss = this.#misses.get(placeOf(request));
-    const { only, via } = request;
-    if (!miss || via !== null || (only !== null && this.#isUsable(only))) return false;
-    if (miss.dueMs > out.now && miss.by !== number) {
-      request.dueMs = miss.dueMs;
-      return true;
-    }
-    miss.by = number;
-    miss.dueMs = out.now + this.#answerMs;
-    return false;
+  handOn(to: PeerId, delivery: Delivery<Payload>, out: Out<Payload>): boolean {
+    if (!this.#search.isUsable(to) || delivery.trail.length >= HOPS_MAX) return false;
+
+    const self = this.#ring.self.peer;
+    out.send(to, {
+      type: 'route.forward',
+      key: delivery.key,
+      payload: delivery.payload,
+      request: delivery.request,
+      only: to,
+      root: self,
+      ideal: null,
+      trail: [...delivery.trail, self],
+      incarnation: delivery.incarnation,
+    });
+    return true;
   }
 
-  /** The target answered: wake the requests that wait for it. */
-  #onMet(place: string, out: Out<Payload>): void {
-    if (!this.#misses.delete(place)) return;
-    for (const request of this.#requests.values()) {
-      if (placeOf(request) === place) request.dueMs = Math.min(request.dueMs, out.now);
+  /** Drops a message that cannot go on. The origin of a request is told, so that it need not wait for its timeout. */
+  #fail({ request: number, trail }: Forward<Payload>, reason: string, out: Out<Payload>): void {
+    out.count(reason);
+    if (number === null) return;
+
+    if (trail.length > 0) {
+      this.#sendBack({ type: 'route.failed', request: number, trail }, out);
+      return;
     }
-    this.#setTimer(out);
+
+    // This peer is the origin itself.
+    const request = this.#requests.get(number);
+    if (request) this.#onTargetMissed(request, out);
+  }
+
+  // Answering
+
+  /** Answers a delivered message, back along its trail. */
+  answer({ payload, request, trail }: Reply<Payload>, out: Out<Payload>): void {
+    const hold = this.#holdOf(payload, true);
+    this.#sendBack({ type: 'route.answer', request, trail: [...trail], payload }, out, hold);
+  }
+
+  /** Sends to the earliest peer of the trail that has a link to this one: the shortest way back. */
+  #sendBack(message: Returning<Payload>, out: Out<Payload>, hold: Hold = 'none'): void {
+    const { self } = this.#ring;
+
+    // An answer to this peer itself is sent like any other, because it too must wait for the disk (invariant 5).
+    const isForSelf = message.trail.length === 0 || message.trail[0] === self.peer;
+    if (isForSelf) {
+      out.send(self.peer, { ...message, trail: [self.peer] }, hold);
+      return;
+    }
+
+    const index = message.trail.findIndex(peer => this.#search.isUsable(peer));
+    const next = message.trail[index];
+    if (next === undefined) {
+      out.count('route.noWayBack'); // The origin repeats a request after its timeout.
+      return;
+    }
+    out.send(next, { ...message, trail: message.trail.slice(0, index + 1) }, hold);
+  }
+
+  /** Passes an answer or a failure on towards its origin. At the origin, it ends or repeats the request. */
+  #onReturn(message: Returning<Payload>, out: Out<Payload>): void {
+    if (message.trail.at(0) !== this.#ring.self.peer) {
+      this.#sendBack(message, out);
+      return;
+    }
+
+    const number = message.request;
+    const isAnswer = message.type === 'route.answer';
+    if (number === null) {
+      if (isAnswer) this.#deliverUnnumbered(message);
+      return;
+    }
+
+    // The request was answered before, or has expired. In the second case its time is still measured: the timeouts
+    // could otherwise never adapt to a peer that is slower than they are.
+    const request = this.#requests.get(number);
+    if (!request) {
+      const expired = this.#expired.get(number);
+      if (expired && isAnswer) this.#measure(expired, out);
+      this.#expired.delete(number);
+      out.count('route.answerLate');
+      return;
+    }
+
+    if (isAnswer) {
+      this.#measure(request, out);
+      this.#finish(number, request, message.payload);
+      this.#onTargetFound(targetOf(request), out);
+    } else {
+      this.#onTargetMissed(request, out);
+      this.#setTimer(out);
+    }
+  }
+
+  /** Delivers an answer that belongs to no request. Its module matches it, as a joiner does by its nonce. */
+  #deliverUnnumbered({ payload }: Answer<Payload>): void {
+    const { position, incarnation } = this.#ring.self;
+    this.#deliver({ key: position, payload, trail: [], request: null, incarnation });
   }
 
   #finish(number: number, request: Request<Payload>, payload: Payload | null): void {
@@ -438,258 +541,138 @@ export class Router<Payload> {
     request.onAnswer(payload);
   }
 
-  #onReturn(message: Exclude<RouteMessage<Payload>, { type: 'route.forward' }>, out: Out<Payload>) {
-    if (message.trail.at(0) !== this.#ring.self.peer) return this.#sendBack(message, out);
-    const number = message.request;
-    if (number === null) {
-      // An answer to a message without a request number: the joiner matches it by its nonce.
-      if (message.type === 'route.answer') this.#deliverAnswer(message);
-      return;
+  /** Adapts the timeouts to the time that the answer to this request took. */
+  #measure(request: Request<Payload>, out: Out<Payload>): void {
+    const { only, firstMs, sentMs } = request;
+    const isRepeated = request.tries > 1;
+
+    // Only the slowness of peers and links is to count: not a large payload, and not the time of a lost try.
+    if (request.isBulky || (isRepeated && firstMs === null)) return;
+    const totalMs = out.now - (firstMs ?? sentMs);
+
+    if (only !== null) {
+      const usual = this.#usualTimes.get(only) ?? new UsualTime();
+      remember(this.#usualTimes, only, usual, USUAL_COUNT_MAX);
+      usual.measure(totalMs);
     }
-    const request = this.#requests.get(number);
-    if (!request) {
-      const late = this.#givenUp.get(number);
-      if (late && message.type === 'route.answer') this.#measure(late, out);
-      this.#givenUp.delete(number);
-      return out.count('route.answerLate'); // It was answered or had expired before.
+
+    // The timeout follows a multiple of the round trip. Of a repeated request, it is unknown which try was answered
+    // (Karn's problem). But if all answers came late and none was measured, every request would be sent twice for as
+    // long as the peers are busy. So its whole time counts, without the margin, and only to raise the timeout.
+    if (isRepeated && totalMs < this.#answerMs) return;
+    const sampleMs = isRepeated ? totalMs : TIMEOUT_MARGIN * (out.now - sentMs);
+
+    const { answerMsMin, answerMsMax } = this.#config;
+    const smoothedMs = this.#answerMs + (sampleMs - this.#answerMs) * TIMEOUT_GAIN;
+    this.#answerMs = Math.min(Math.max(smoothedMs, answerMsMin), answerMsMax);
+  }
+
+  // Repeating
+
+  /** Ends the requests that have expired, and repeats those that are due. */
+  onTimer(out: Out<Payload>): void {
+    this.#alarm.reset();
+
+    // A copy, because a callback may make new requests.
+    for (const [number, request] of [...this.#requests]) {
+      if (request.deadlineMs <= out.now) {
+        remember(this.#expired, number, request, EXPIRED_COUNT_MAX);
+        this.#finish(number, request, null);
+      } else if (request.dueMs <= out.now) {
+        this.#sendRequest(number, request, out);
+      }
     }
-    if (message.type === 'route.answer') {
-      this.#measure(request, out);
-      this.#finish(number, request, message.payload);
-      return this.#onMet(placeOf(request), out);
-    }
-    this.#repeatSoon(request, out);
+
     this.#setTimer(out);
   }
 
+  /** A peer or its link is lost: the requests whose latest try went through it are repeated at once. */
+  onLost(peer: PeerId, out: Out<Payload>): void {
+    for (const request of this.#requests.values()) {
+      if (request.hops.at(-1) !== peer) continue;
+      request.firstMs = null;
+      request.dueMs = Math.min(request.dueMs, out.now);
+    }
+
+    this.#setTimer(out);
+  }
+
+  /** Requests for this peer only that had not found it are sent over the new link. */
+  onLinkUp(peer: PeerId, out: Out<Payload>): void {
+    for (const request of this.#requests.values()) {
+      if (request.only === peer) this.#onTargetFound(targetOf(request), out);
+    }
+  }
+
   /**
-   * Schedules the repetition of a lost request. A key that no peer claims for the moment is soon claimed again.
-   * A peer that was not found is mostly gone, and searching for it takes time of all peers.
+   * These requests, or their answers, are large and still crossing a slow link. A repetition would only queue behind
+   * them, so it is put off, and so is the deadline. Once they have crossed, the usual timeout begins.
    */
-  #repeatSoon(request: Request<Payload>, out: Out<Payload>): void {
-    const place = placeOf(request);
-    const miss = this.#misses.get(place) ?? { count: 0, dueMs: 0, by: null };
+  onMoving({ requests, hasArrived }: RoutingMoving, out: Out<Payload>): void {
+    const forMs = hasArrived ? this.#answerMs : MOVING_MS;
+    for (const number of requests) {
+      const request = this.#requests.get(number);
+      if (!request) continue;
+
+      request.isBulky = true;
+      request.dueMs = out.now + forMs;
+      request.deadlineMs = Math.max(request.deadlineMs, out.now + MOVING_MS);
+      request.onMoving?.(forMs);
+    }
+
+    this.#setTimer(out);
+  }
+
+  /** A search has failed: schedules the next one, for this request and for all others with its target. */
+  #onTargetMissed(request: Request<Payload>, out: Out<Payload>): void {
+    const target = targetOf(request);
+    const miss = this.#misses.get(target) ?? { count: 0, dueMs: 0, searcher: null };
     miss.count += 1;
-    miss.by = null;
+    miss.searcher = null;
+
+    // A key that no peer claims is soon claimed again, so its pauses grow slowly. A peer that was not found is mostly
+    // gone, and each search costs other peers time, so its pauses double.
     const growth = request.only === null ? miss.count : 2 ** miss.count;
     miss.dueMs = out.now + this.#config.retryMs * Math.min(growth, MISS_GROWTH_MAX);
-    remember(this.#misses, place, miss, MISS_COUNT_MAX);
+    remember(this.#misses, target, miss, MISS_COUNT_MAX);
+
     request.firstMs = null;
     request.dueMs = miss.dueMs;
   }
 
-  #deliverAnswer(message: Answer<Payload>): void {
-    this.#deliver({
-      key: this.#ring.self.position,
-      payload: message.payload,
-      trail: [],
-      request: null,
-      incarnation: this.#ring.self.incarnation,
-    });
-  }
+  /** The target has answered, or has a link now. If it was missed before, the requests that wait for it go on. */
+  #onTargetFound(target: string, out: Out<Payload>): void {
+    const wasMissed = this.#misses.delete(target);
+    if (!wasMissed) return;
 
-  #measure(request: Request<Payload>, out: Out<Payload>): void {
-    const { answerMsMin, answerMsMax } = this.#config;
-    if (request.isBulky || (request.tries > 1 && request.firstMs === null)) return;
-    if (request.only !== null) {
-      const usual = this.#usual.get(request.only) ?? new UsualTime();
-      remember(this.#usual, request.only, usual, USUAL_COUNT_MAX);
-      usual.measure(out.now - (request.firstMs ?? request.sentMs));
+    for (const request of this.#requests.values()) {
+      if (targetOf(request) === target) request.dueMs = Math.min(request.dueMs, out.now);
     }
-    // Which of several tries was answered cannot be told (Karn). But if all answers come late and none is
-    // measured, every request is sent twice for as long as the peers are busy.
-    const sampleMs =
-      request.tries > 1 ? out.now - (request.firstMs ?? out.now) : 4 * (out.now - request.sentMs);
-    if (request.tries > 1 && sampleMs < this.#answerMs) return;
-    const smoothed = this.#answerMs + (sampleMs - this.#answerMs) / 8;
-    this.#answerMs = Math.min(Math.max(smoothed, answerMsMin), answerMsMax);
+    this.#setTimer(out);
   }
 
-  #route(
-    message: Forward<Payload>,
-    from: PeerId | null,
-    out: Out<Payload>,
-    request?: Request<Payload>,
-  ): void {
-    const ring = this.#ring;
-    if (ring.standing === 'joining') return this.#defer(message, out);
-    const isForMe = message.only === null || message.only === ring.self.peer;
-    const isMine = message.only === ring.self.peer || ring.isResponsible(message.key);
-    if (isForMe && isMine) {
-      const { key, payload, trail, incarnation } = message;
-      return this.#deliver({
-        key,
-        payload,
-        trail: from === null ? [] : trail,
-        request: message.request,
-        incarnation,
-      });
-    }
-    if (isTooFar(message)) return this.#fail(message, 'route.tooFar', out);
-    const avoid = request?.hops ?? [];
-    const next = this.#choose(message, avoid) ?? this.#fromOutside(message, avoid);
-    if (!next) return this.#fail(message, 'route.noWay', out);
-    if (request) request.hops = avoid.includes(next.peer) ? [next.peer] : [...avoid, next.peer];
-    this.#sendOn(next.peer, { ...message, root: next.root, ideal: next.ideal }, out);
-  }
-
-  #choose(message: Forward<Payload>, avoid: readonly PeerId[]): Step | null {
-    const { only, key, root, trail } = message;
-    if (only !== null && this.#isUsable(only)) return { peer: only, root, ideal: null };
-    const { self, succ } = this.#ring;
-    if (root !== null && root !== self.peer) {
-      // Peers that the message passed on its way forward may be tried again: they have not been asked yet which
-      // peers follow them.
-      const walk = trail.slice(Math.max(0, trail.lastIndexOf(root)));
-      const onward = only === null ? null : this.#onward(walk);
-      return this.#step(this.#stepBack(key, walk) ?? onward ?? this.#parent(walk), root);
-    }
-    // The message is not yet behind the key, or has come back from there without finding the owner.
-    const isBack = root !== null;
-    if (!isBack && inOpenClosed(key, self.position, succ.position)) {
-      const next = this.#beyond(key, trail, avoid);
-      if (next !== null) return this.#step(next, self.peer);
-    }
-    const other = avoid.length === 0 ? null : this.nextHop(key, [...trail, ...avoid]);
-    const ahead = other ?? this.nextHop(key, trail);
-    if (ahead !== null) {
-      return { peer: ahead, root: null, ideal: this.#shortcuts.idealOf(ahead) };
-    }
-    // No peer that we reach is nearer to the key: a peer behind it may reach its owner.
-    const beyond = this.#beyond(key, trail, avoid);
-    if (beyond !== null || isBack) return this.#step(beyond, self.peer);
-    const back = this.#stepBack(key, trail);
-    return back !== null ? this.#step(back, self.peer) : this.#step(this.#parent(trail), null);
-  }
-
-  /**
-   * For messages of a peer that has left the ring, and no longer knows its neighbours: any peer that it still
-   * has a link to finds the way.
-   */
-  #fromOutside({ trail }: Forward<Payload>, avoid: readonly PeerId[]): Step | null {
-    if (this.#ring.standing !== 'handedOver' || trail.length > 0) return null;
-    const peers = [...this.#links.openLinks.keys()].filter(peer => this.#isUsable(peer));
-    return this.#step(peers.find(peer => !avoid.includes(peer)) ?? peers[0] ?? null, null);
-  }
-
-  #step(peer: PeerId | null, root: PeerId | null): Step | null {
-    return peer === null ? null : { peer, root, ideal: null };
-  }
-
-  /**
-   * The successor, if it was not tried: the peer searched for may follow a peer further on, and have a link to
-   * that one only.
-   */
-  #onward(tried: readonly PeerId[]): PeerId | null {
-    const { peer } = this.#ring.succ;
-    return tried.includes(peer) || !this.#isUsable(peer) ? null : peer;
-  }
-
-  /** Where the message came from first: the peer before this one's first mention, or the last. */
-  #parent(trail: readonly PeerId[]): PeerId | null {
-    const first = trail.indexOf(this.#ring.self.peer);
-    const parent = trail.at(first < 0 ? -1 : first - 1);
-    return first === 0 || parent === undefined || !this.#isUsable(parent) ? null : parent;
-  }
-
-  /**
-   * The first successor at or after the key that was not tried, and one of `avoid` only if there is no other.
-   * If the successor does not answer, or reaches no other peer, the one after it is most likely to know.
-   */
-  #beyond(key: Id, tried: readonly PeerId[], avoid: readonly PeerId[]): PeerId | null {
-    const { self, successors } = this.#ring;
-    const keyDistance = distance(self.position, key);
-    let avoided: PeerId | null = null;
-    for (const { peer, position } of successors) {
-      if (distance(self.position, position) < keyDistance) continue;
-      if (tried.includes(peer) || !this.#isUsable(peer)) continue;
-      if (!avoid.includes(peer)) return peer;
-      avoided ??= peer;
-    }
-    return avoided;
-  }
-
-  /** The nearest peer at or after the key among those before this one: the owner is behind one of them. */
-  #stepBack(key: Id, tried: readonly PeerId[]): PeerId | null {
-    const { self, pred, predList } = this.#ring;
-    let nearest: PeerRef | null = null;
-    for (const ref of [pred, ...predList.values()]) {
-      if (ref.peer === self.peer || tried.includes(ref.peer) || !this.#isUsable(ref.peer)) continue;
-      if (ref.position !== key && !inOpenOpen(ref.position, key, self.position)) continue;
-      if (!nearest || distance(key, ref.position) < distance(key, nearest.position)) nearest = ref;
-    }
-    return nearest?.peer ?? null;
-  }
-
-  *#known(): Iterable<PeerRef> {
-    yield* this.#ring.successors;
-    yield* this.#ring.predList.values();
-    yield* this.#shortcuts.known();
-  }
-
-  #isUsable(peer: PeerId): boolean {
-    return this.#links.isOpen(peer) && !this.#detector.isSuspected(peer);
-  }
-
-  #sendOn(to: PeerId, message: Forward<Payload>, out: Out<Payload>): void {
-    // Only the origin's payload can depend on what is not durable yet, not a forwarded one.
-    const hold = message.trail.length === 0 ? this.#holdOf(message.payload, false) : 'none';
-    out.send(to, { ...message, trail: [...message.trail, this.#ring.self.peer] }, hold);
-  }
-
-  #defer(message: Forward<Payload>, out: Out<Payload>): void {
-    if (this.#deferred.length < this.#config.deferredCountMax) this.#deferred.push(message);
-    else this.#fail(message, 'route.deferredOverflow', out);
-  }
-
-  #fail(message: Forward<Payload>, reason: string, out: Out<Payload>): void {
-    out.count(reason);
-    if (message.request === null) return;
-    const failed = {
-      type: 'route.failed',
-      request: message.request,
-      trail: message.trail,
-    } as const;
-    if (message.trail.length > 0) return this.#sendBack(failed, out);
-    const request = this.#requests.get(message.request);
-    if (request) this.#repeatSoon(request, out);
-  }
-
-  /** Sends to the earliest peer of the trail that has a link to this one: the shortest way back. */
-  #sendBack(
-    message: Exclude<RouteMessage<Payload>, { type: 'route.forward' }>,
-    out: Out<Payload>,
-    hold: Hold = 'none',
-  ): void {
-    const { self } = this.#ring;
-    if (message.trail.length === 0 || message.trail[0] === self.peer) {
-      // Sent through the driver like any other message: it must be held until its data is durable, even when it
-      // is for this peer.
-      return out.send(self.peer, { ...message, trail: [self.peer] }, hold);
-    }
-    const index = message.trail.findIndex(peer => this.#isUsable(peer));
-    const next = message.trail[index];
-    if (next === undefined) return out.count('route.noWayBack');
-    out.send(next, { ...message, trail: message.trail.slice(0, index + 1) }, hold);
-  }
-
+  /** Makes the timer fire no later than the next repetition or deadline. */
   #setTimer(out: Out<Payload>): void {
-    let dueMs = Infinity;
-    for (const { dueMs: ownMs, deadlineMs } of this.#requests.values()) {
-      dueMs = Math.min(dueMs, ownMs, deadlineMs);
+    let nextMs = Infinity;
+    for (const { dueMs, deadlineMs } of this.#requests.values()) {
+      nextMs = Math.min(nextMs, dueMs, deadlineMs);
     }
-    // A timer that fires too early does no harm: most requests are answered long before they are due.
-    this.#alarm.setAt(dueMs, out);
+
+    // The alarm is never postponed when a request is answered. A timer that fires too early does no harm.
+    this.#alarm.setAt(nextMs, out);
   }
 }
 
-/** The target of a request: the owner of the key, or one peer that is searched for there. */
-function placeOf({ only, key }: Pick<Request<unknown>, 'only' | 'key'>): string {
+/** Names the target of a request: the owner of the key, or one peer that is searched for there. */
+function targetOf({ only, key }: Pick<Request<unknown>, 'only' | 'key'>): string {
   return `${key} ${only}`;
 }
 
-function isTooFar({ trail, root, only }: Forward<unknown>): boolean {
+/** Whether the search must end. `root` is the peer that has sent the message past its key; null before that. */
+function hasGoneTooFar({ trail, root, only }: Forward<unknown>): boolean {
   if (trail.length >= WALK_MAX) return true;
   if (only === null || root === null) return false;
-  return trail.length - 1 - trail.indexOf(root) > ONLY_WALK_MAX;
+
+  const hopsBehindKey = trail.length - 1 - trail.indexOf(root);
+  return hopsBehindKey > ONLY_WALK_MAX;
 }

@@ -3,7 +3,8 @@ import type { PeerId, PeerRef } from '../../../src/core/kernel/machine.ts';
 import { DETECTOR_CONFIG, FailureDetector } from '../../../src/core/ring/failure-detector.ts';
 import type { LinkTable } from '../../../src/core/ring/link-table.ts';
 import { RingState } from '../../../src/core/ring/ring-state.ts';
-import { Router, type Delivery, type Shortcuts } from '../../../src/core/routing/router.ts';
+import type { Shortcuts } from '../../../src/core/routing/path-search.ts';
+import { Router, type Delivery } from '../../../src/core/routing/router.ts';
 import type { RouteMessage } from '../../../src/core/routing/routing-message.ts';
 import { linksOf, Recorder } from '../ring/recorder.ts';
 

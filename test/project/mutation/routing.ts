@@ -1,6 +1,6 @@
 import { mutantsOf, type Area } from './mutant.ts';
 
-/** Recursive routing, and stepping back along branches. (src/core/routing/router.ts) */
+/** Recursive routing, and stepping back along branches. (src/core/routing/router.ts and path-search.ts) */
 export const routingArea: Area = {
   name: 'routing',
   tests: [
@@ -19,20 +19,7 @@ export const routingArea: Area = {
         why: 'The next run of a killed tab hears no answer until its former one is missed.',
       },
     },
-    'src/core/routing/router.ts': {
-      'to-and-fro-between-the-dead': {
-        source: `[next.peer] : [...avoid, next.peer]`,
-        replacement: `[next.peer] : [next.peer]`,
-        why: 'When two first hops have crashed, a third is never tried.',
-      },
-      'router-answers-for-its-successor': {
-        source: `const isMine = message.only === ring.self.peer || ring.isResponsible(message.key);`,
-        replacement: `const isMine =
-      message.only === ring.self.peer ||
-      (ring.standing === 'member' &&
-        inOpenClosed(message.key, ring.pred.position, ring.succ.position));`,
-        why: 'A claim by hearsay: the successor’s range may have begun to be another’s.',
-      },
+    'src/core/routing/path-search.ts': {
       'no-step-back': {
         source: `if (!nearest || distance(key, ref.position) < distance(key, nearest.position)) nearest = ref;`,
         replacement: `nearest = null;`,
@@ -43,19 +30,31 @@ export const routingArea: Area = {
         replacement: `if (!nearest || distance(key, ref.position) > distance(key, nearest.position)) nearest = ref;`,
         why: 'The way back goes through everybody in between.',
       },
-      'joiner-routes-before-it-has-a-place': {
-        source: `if (ring.standing === 'joining') return this.#defer(message, out);`,
-        replacement: `if (ring.standing === 'joining') return this.#fail(message, 'route.noWay', out);`,
-        why: 'Cases C3 and C17: what is meant for a joiner is turned away as nobody’s.',
-      },
       'routes-through-the-suspected': {
-        source: `return this.#links.isOpen(peer) && !this.#detector.isSuspected(peer);`,
-        replacement: `return this.#links.isOpen(peer);`,
+        source: `return links.isOpen(peer) && !detector.isSuspected(peer);`,
+        replacement: `return links.isOpen(peer);`,
         why: 'Messages go to peers that are gone, again and again, until their links are given up.',
       },
+    },
+    'src/core/routing/router.ts': {
+      'to-and-fro-between-the-dead': {
+        source: `[next.peer] : [...avoid, next.peer]`,
+        replacement: `[next.peer] : [next.peer]`,
+        why: 'When two first hops have crashed, a third is never tried.',
+      },
+      'router-answers-for-its-successor': {
+        source: `ring.isResponsible(key)`,
+        replacement: `ring.standing === 'member' && (ring.pred.position < ring.succ.position\n      ? ring.pred.position < key && key <= ring.succ.position\n      : ring.pred.position < key || key <= ring.succ.position)`,
+        why: 'A claim by hearsay: the successor’s range may have begun to be another’s.',
+      },
+      'joiner-routes-before-it-has-a-place': {
+        source: `this.#defer(message, out);`,
+        replacement: `this.#fail(message, 'route.noWay', out);`,
+        why: 'Cases C3 and C17: what is meant for a joiner is turned away as nobody’s.',
+      },
       'no-second-try': {
-        source: `} else if (request.dueMs <= out.now) this.#try(number, request, out);\n`,
-        replacement: `} else if (request.dueMs <= out.now) request.dueMs = request.deadlineMs;\n`,
+        source: `        this.#sendRequest(number, request, out);\n`,
+        replacement: `        request.dueMs = request.deadlineMs;\n`,
         why: 'One dead relay costs the call.',
       },
     },
