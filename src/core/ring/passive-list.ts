@@ -56,7 +56,7 @@ export class PassiveList {
     return [...this.#lost.values()].map(({ ref, sinceMs }) => ({ ref, sinceMs }));
   }
 
-  add(ref: PeerRef, isWanted: boolean, out: RingOut): void {
+  add(ref: PeerRef, { isWanted }: Pick<Passive, 'isWanted'>, out: RingOut): void {
     const known = this.#lost.get(ref.peer);
     if (known && !isWanted && known.ref.incarnation >= ref.incarnation) return;
     this.#found.delete(ref.peer);

@@ -1,6 +1,6 @@
 import { mutantsOf, type Area } from './mutant.ts';
 
-/** How two rings become one. (src/core/ring/merger.ts; Shafaat, Ghodsi and Haridi 2007.) */
+/** How two rings become one. (src/core/ring/merger.ts and merge-walker.ts; Shafaat, Ghodsi and Haridi 2007.) */
 export const mergeArea: Area = {
   name: 'merge',
   tests: [
@@ -9,7 +9,7 @@ export const mergeArea: Area = {
     'test/simulation/storms.sim.test.ts',
   ],
   mutants: mutantsOf({
-    'src/core/ring/merger.ts': {
+    'src/core/ring/merge-walker.ts': {
       'trymerge-by-hearsay': {
         source: `    for (const target of [csucc, cpred]) {\n`,
         replacement: `    const own = this.#parts.state;
@@ -25,18 +25,20 @@ export const mergeArea: Area = {
         replacement: `const next = way.nextHop(target.position, []);`,
         why: 'The interval is to be open at the target: walks that may step on it end there at once.',
       },
+    },
+    'src/core/ring/merger.ts': {
       'found-and-not-walked-to': {
-        source: `    this.#begin({ target: known.ref, way: [peer], depth: FOUND_DEPTH, rounds: 0 }, out);\n  }\n\n  /** Merges this ring`,
-        replacement: `  }\n\n  /** Merges this ring`,
+        source: `    if (isSameRun && this.#config.isAutomatic) this.#walker.meet(lost.ref, out);\n`,
+        replacement: ``,
         why: 'A peer that was lost and answers again is known to be there, and nobody asks on which ring.',
       },
       'hello-not-answered': {
-        source: `if (!this.#config.isAutomatic) return out.count('ring.mergeUnwanted');`,
-        replacement: `if (this.#parts.state.succ.peer !== '') return;`,
+        source: `      if (!this.#config.isAutomatic) {\n        out.count('ring.mergeUnwanted');\n`,
+        replacement: `      if (state.succ.peer !== '') {\n`,
         why: 'A first contact with a member of another ring leads to nothing.',
       },
       'walk-stays-on-its-side': {
-        source: `        return this.#onTryMerge(from, message, out);`,
+        source: `        return this.#walker.onTryMerge(from, message, out);`,
         replacement: `        return;`,
         why: 'Hand over hand no more: one pointer is mended, and the walk does not go on from there.',
       },

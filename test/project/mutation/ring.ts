@@ -69,19 +69,31 @@ export const ringArea: Area = {
         why: 'Branches never close, and the gap of case C9 stays.',
       },
     },
-    'src/core/ring/merger.ts': {
+    'src/core/ring/merge-walker.ts': {
       'says-nothing-without-a-link': {
-        source: `if (depth === 0 && isNext && connector.hasFailed(target.peer)) {`,
+        source: `if (depth === 0 && connector.hasFailed(target.peer)) {`,
         replacement: `if (depth < 0) {`,
         why: 'Whoever lost its predecessor, and has no link to the one before that, never claims the range between.',
       },
     },
-    'src/core/ring/ring.ts': {
+    'src/core/ring/stabilizer.ts': {
       'claims-all-after-being-alone': {
-        source: `const isUncertain = state.isSelf(state.pred) || this.#branchRounds % BRANCH_ROUNDS === 1;`,
+        source: `const isUncertain = claimsAll || this.#branchRounds % BRANCH_ROUNDS === 1;`,
         replacement: `const isUncertain = false;`,
         why: 'Who was alone claims the whole circle for minutes when the one before it has no link to it.',
       },
+      'follower-never-forgotten': {
+        source: `    state.unfollowSilent(out.now - this.#silenceMsMax);\n`,
+        replacement: ``,
+        why: 'Where the word that it follows another was lost, a branch stays for good.',
+      },
+      'stabilization-says-nothing': {
+        source: `      sendFix(this.#parts, state.succ, null, out);\n`,
+        replacement: ``,
+        why: 'What was lost once is lost for ever.',
+      },
+    },
+    'src/core/ring/ring.ts': {
       'isolated-though-all-are-accounted-for': {
         source: `if (!this.#mayHaveOthers) this.actAlone(out);`,
         replacement: ``,
@@ -93,22 +105,22 @@ export const ringArea: Area = {
         why: 'Whoever is cut off from all others claims the whole circle, as a second ring.',
       },
       'joiner-follows-at-ack': {
-        source: `    state.follow(pred, out.now);\n    if (this.#connector.want(pred, 'newSucc'`,
-        replacement: `    if (this.#connector.want(pred, 'newSucc'`,
+        source: `    state.follow(pred, out.now);\n`,
+        replacement: ``,
         why: 'Case C13: between the two, a further joiner cuts the way back to p.',
       },
       'joiner-drops-what-comes-early': {
-        source: `if (this.#deferred.length < 64) this.#deferred.push({ from, incarnation, message });`,
-        replacement: `if (this.#deferred.length < 0) this.#deferred.push({ from, incarnation, message });`,
+        source: `if (this.#deferred.length < DEFERRED_COUNT_MAX) {`,
+        replacement: `if (this.#deferred.length < 0) {`,
         why: 'Case C4: whoever joined right behind it is not its successor, and has been told nothing.',
       },
       'joiner-takes-a-former-run-for-this-one': {
-        source: `const isFormer = (this.#links.incarnation(sender) ?? incarnation) > incarnation;`,
+        source: `const isFormer = (this.#links.incarnation(from) ?? incarnation) > incarnation;`,
         replacement: `const isFormer = incarnation < 0;`,
         why: 'The goodbye of a peer that has come back since makes its joining neighbour leave it out for ever.',
       },
       'successor-out-of-reach-is-gone': {
-        source: `if (usable >= 0 && usable < known) return;`,
+        source: `if (isBehindUsable) return;`,
         replacement: ``,
         why: 'A peer that all others reach leaves the list, for an answer that got lost long ago.',
       },
@@ -118,19 +130,9 @@ export const ringArea: Area = {
         why: "What a joiner that refuses its place leaves behind is nobody's.",
       },
       'pred-no-more-ignored': {
-        source: `    this.#predecessors.forget(from); // It offered itself, and has taken that back.\n    state.unfollow(from);`,
+        source: `    this.#predecessors.forget(from);\n    state.unfollow(from);`,
         replacement: `    this.#predecessors.forget(from);`,
         why: 'Messages go back along branches that are not there.',
-      },
-      'follower-never-forgotten': {
-        source: `    state.unfollowSilent(out.now - SILENT_ROUNDS * this.#config.stabilizeMs);\n`,
-        replacement: ``,
-        why: 'Where the word that it follows another was lost, a branch stays for good.',
-      },
-      'stabilization-says-nothing': {
-        source: `if (this.#links.isOpen(state.succ.peer)) sendFix(this.#parts, state.succ, null, out);\n    else if`,
-        replacement: `if (!this.#links.isOpen(state.succ.peer))\n      if`,
-        why: 'What was lost once is lost for ever.',
       },
       'leavers-wait-for-each-other': {
         source: `if (this.#leaver.isStuck) this.#leaver.stay(out);`,
@@ -138,7 +140,7 @@ export const ringArea: Area = {
         why: 'All take over from each other, and nobody is the last.',
       },
       'followed-from-nowhere': {
-        source: `if (state.succ.peer === src.peer) return sendFix(this.#parts, src, null, out);`,
+        source: `    if (state.succ.peer === src.peer) {\n      sendFix(this.#parts, src, null, out);\n      return;\n    }\n`,
         replacement: ``,
         why: 'Whoever asks for its next predecessor hears nothing from it until the next stabilization.',
       },
