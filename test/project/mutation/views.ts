@@ -105,9 +105,9 @@ const acceptors = mutantsOf({
       why: 'A record that cannot be read counts as one that was never there.',
     },
   },
-  'src/core/replication/replica-keeper.ts': {
+  'src/core/replication/restored-replicas.ts': {
     'damaged-item-not-relearned': {
-      source: `    for (const key of records.damagedKeys) this.#slots.relearn(placement.slotOf(key));\n`,
+      source: `  for (const key of records.damagedKeys) slots.relearn(items.placement.slotOf(key));\n`,
       replacement: ``,
       why: 'The same, where it is to be noticed.',
     },
