@@ -64,7 +64,7 @@ export class Drain {
     }
     // If other peers finish its old proposals, these may name it the owner of more cells.
     this.#steward.settle(out);
-    const isSure = this.#changer.isIdle && this.#changer.doubts().length === 0;
+    const isSure = this.#changer.isIdle && this.#changer.unsettledSlots().length === 0;
     const isTaken = heldCount === 0 && isSure;
     const isComplete = isTaken && !this.#ports.isNeeded();
     // Coming back for the sake of a transaction would disturb all peers, so it rather waits for the outcome.

@@ -84,9 +84,9 @@ const mutants = mutantsOf({
     },
     'told-before-it-is-written': {
       source: `    this.#parts.whenKept(() => {
-      const kept`,
+      const written`,
       replacement: `    [0].forEach(() => {
-      const kept`,
+      const written`,
       why: 'After a crash the peer says goodbye without knowing of the view.',
     },
   },

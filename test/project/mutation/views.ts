@@ -93,8 +93,8 @@ const acceptors = mutantsOf({
   },
   'src/core/replication/views/view-changer.ts': {
     'damage-forgotten-with-anybodys-view': {
-      source: `if (!begun && slots.noteLast(change.slot, change.base)) {`,
-      replacement: `if (slots.noteLast(change.slot, change.base)) {`,
+      source: `if (!inherited && slots.noteLast(attempt.slot, attempt.base)) {`,
+      replacement: `if (slots.noteLast(attempt.slot, attempt.base)) {`,
       why: 'What was accepted may have been chosen before the damage, and promised in since.',
     },
   },
@@ -160,8 +160,8 @@ const proposers = mutantsOf({
       why: 'Two attempts share their votes.',
     },
     'accepted-proposals-ignored': {
-      source: `change.proposal = begun ?? change.wanted;`,
-      replacement: `change.proposal = change.wanted;`,
+      source: `attempt.proposal = inherited ?? attempt.wanted;`,
+      replacement: `attempt.proposal = attempt.wanted;`,
       why: 'What was chosen already is chosen otherwise.',
     },
     'lowest-accepted-proposal-taken': {
@@ -170,34 +170,34 @@ const proposers = mutantsOf({
       why: 'Only the highest may have been chosen.',
     },
     'promises-of-a-minority': {
-      source: `if (change.proposal || !this.#isEnough(change, change.promises)) continue;`,
-      replacement: `if (change.proposal || change.promises.size < this.#parts.placement.majority - 1) continue;`,
+      source: `if (attempt.proposal || !this.#isEnough(attempt, attempt.promises)) continue;`,
+      replacement: `if (attempt.proposal || attempt.promises.size < this.#parts.placement.majority - 1) continue;`,
       why: 'A proposer that has not met who accepted something else.',
     },
     'acceptances-of-a-minority': {
-      source: `change.accepts.size >= this.#parts.placement.majority`,
-      replacement: `change.accepts.size >= this.#parts.placement.majority - 1`,
+      source: `attempt.accepts.size >= this.#parts.placement.majority`,
+      replacement: `attempt.accepts.size >= this.#parts.placement.majority - 1`,
       why: 'Either side of a partition takes the group over.',
     },
     'votes-counted-across-ballots': {
-      source: `if (!change || compareBallots(change.ballot, ballot) !== 0) return null;`,
-      replacement: `if (!change || change.slot !== slot) return null;`,
+      source: `if (!attempt || compareBallots(attempt.ballot, ballot) !== 0) return null;`,
+      replacement: `if (!attempt || attempt.slot !== slot) return null;`,
       why: 'A promise to an attempt that was given up counts for the next.',
     },
     'promise-for-anothers-cell': {
-      source: `if (change.base.owners[replica] === owner) change.promises.set(replica, accepted);`,
-      replacement: `change.promises.set(replica, accepted);`,
+      source: `if (attempt.base.owners[replica] === owner) attempt.promises.set(replica, accepted);`,
+      replacement: `attempt.promises.set(replica, accepted);`,
       why: 'Whoever thinks that it owns all cells votes for all.',
     },
     'acceptance-for-anothers-cell': {
-      source: `if (change.base.owners[replica] === owner) change.accepts.add(replica);`,
-      replacement: `change.accepts.add(replica);`,
+      source: `if (attempt.base.owners[replica] === owner) attempt.accepts.add(replica);`,
+      replacement: `attempt.accepts.add(replica);`,
       why: 'The second phase of the same.',
     },
   },
   'src/core/replication/drain.ts': {
     'leaver-leaves-proposals-behind': {
-      source: `const isSure = this.#changer.isIdle && this.#changer.doubts().length === 0;`,
+      source: `const isSure = this.#changer.isIdle && this.#changer.unsettledSlots().length === 0;`,
       replacement: `const isSure = this.#changer.isIdle;`,
       why: 'A view names an owner that has long gone, and one of a slot’s owners less can be missed.',
     },
