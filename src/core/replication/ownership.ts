@@ -33,10 +33,10 @@ type Tools = {
 /**
  * The modules that move cells between peers, and the one timer that drives them.
  *
- * A move has many steps, and each waits for a message, for the disk or for a timeout. The modules have no timers of their
- * own. An event only records its fact and calls `wake`. The next `tick` then lets each module compare the present state
- * with the wanted one, and start what is due. So many events cost one pass over the slots, and a step whose message was
- * lost is simply started again.
+ * A move has many steps, and each waits for a message, for the disk or for a timeout. The modules have no timers of
+ * their own. An event only records its fact and calls `wake`. The next `tick` then lets each module compare the present
+ * state with the wanted one, and start what is due. So many events cost one pass over the slots, and a step whose
+ * message was lost is simply started again.
  *
  * A cell passes the modules in this order:
  *

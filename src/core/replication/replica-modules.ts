@@ -66,9 +66,9 @@ type Setup = ReplicaContext & {
  * extends it, and passes the peer's events to the modules. Other layers call the modules directly, such as `register`
  * for a read.
  *
- * The modules need each other in circles. For example, `Copier` stores items through `StoredItems`, which tells `Copier`
- * when it has emptied a slot. So all of them get one shared object, `parts`. It has the tables, and callbacks that reach
- * the modules which are created after it. A module must not use these callbacks in its constructor.
+ * The modules need each other in circles. For example, `Copier` stores items through `StoredItems`, which tells
+ * `Copier` when it has emptied a slot. So all of them get one shared object, `parts`. It has the tables, and callbacks
+ * that reach the modules which are created after it. A module must not use these callbacks in its constructor.
  */
 export class ReplicaModules {
   /** What the modules share. Transactions use it, too. */

@@ -20,8 +20,8 @@ export type RestoredReplicas = {
 };
 
 /**
- * Builds the tables of views, items and locks from the records of the store, so that a reloaded peer keeps its cells and
- * its promises.
+ * Builds the tables of views, items and locks from the records of the store, so that a reloaded peer keeps its cells
+ * and its promises.
  *
  * Only records of the peer's present network are used. The store can have others: if the record that names the network
  * was damaged, the peer may have joined another one. Its old data is then lost.

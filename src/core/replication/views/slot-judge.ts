@@ -40,8 +40,8 @@ type Options = { readonly move: Move | null; readonly improving: readonly PeerId
 type Candidates = { readonly candidates: Candidate[]; readonly lastSlot: number };
 
 /**
- * Finds the next move of a slot, for `Planner`. The rules of `balance.ts` are pure, and need a complete description of the
- * slot. This class makes that description from what one peer knows, which may be incomplete or old:
+ * Finds the next move of a slot, for `Planner`. The rules of `balance.ts` are pure, and need a complete description of
+ * the slot. This class makes that description from what one peer knows, which may be incomplete or old:
  *
  * 1. It describes each cell by its owner's traits. A cell is **vacant** if its owner is absent, leaving or a guest.
  * 2. It lists the candidates: the present peers that take cells.
@@ -57,7 +57,9 @@ export class SlotJudge {
   readonly #parts: ReplicaParts;
   readonly #roster: Roster;
   readonly #census: Census;
-  /** The latest results of `balance.ts`. They are costly, and a host that waits meets the same situations at every tick. */
+  /**
+   * The latest results of `balance.ts`. They are costly, and a host that waits meets the same situations at every tick.
+   */
   readonly #cache: (Options & { readonly situation: Situation })[] = [];
 
   constructor(parts: ReplicaParts, roster: Roster, census: Census) {
@@ -118,8 +120,8 @@ export class SlotJudge {
       const since = view.since[replica] ?? view.epoch;
       const presence = presences[replica];
 
-      // Wire: a peer of a release before 0.3.0 takes every cell of its own range, and would take back any that is moved.
-      // So its cells stay, except in this peer's range: it wants none there, and never says that it is leaving.
+      // Wire: a peer of a release before 0.3.0 takes every cell of its own range, and would take back any that is
+      // moved. So its cells stay, except in this peer's range: it wants none there, and never says that it is leaving.
       if (this.#roster.runsBefore(owner, '0.3.0')) {
         const isVacant = hosted.includes(replica) && presence !== 'unsure';
         if (isVacant) return { owner, since, traits: null, openTo: 'all' };
@@ -131,7 +133,8 @@ export class SlotJudge {
       const traits = this.#roster.cardOf(owner)?.traits ?? unknownTraits(owner);
       if (isEligible(traits)) return { owner, since, traits, openTo: 'all' };
 
-      // The owner is leaving, or a guest. An always-on peer that stops keeps its data rather than leave it to a visitor.
+      // The owner is leaving, or a guest. An always-on peer that stops keeps its data rather than leave it to a
+      // visitor.
       const openTo = traits.role === 'always-on' ? 'members' : 'all';
       return { owner, since, traits: null, openTo };
     });
@@ -169,8 +172,8 @@ export class SlotJudge {
   }
 
   /**
-   * In compact placement, the candidates are the oldest browsers and the present owners. Their positions do not matter, so
-   * all slots get equal views, which share their messages.
+   * In compact placement, the candidates are the oldest browsers and the present owners. Their positions do not matter,
+   * so all slots get equal views, which share their messages.
    */
   #compactCandidates(view: View, cards: readonly Card[]): Candidates {
     const heir = this.#heirOfHidden(view, cards);
@@ -195,9 +198,9 @@ export class SlotJudge {
   }
 
   /**
-   * In spread placement, a slot's replicas divide the ring into equal arcs. Each candidate has a **home**, the replica at
-   * the start of its arc, which it prefers. The arcs turn a little from each slot to the next, so the homes hold until one
-   * of them passes a candidate.
+   * In spread placement, a slot's replicas divide the ring into equal arcs. Each candidate has a **home**, the replica
+   * at the start of its arc, which it prefers. The arcs turn a little from each slot to the next, so the homes hold
+   * until one of them passes a candidate.
    */
   #spreadCandidates(slot: number, cards: readonly Card[]): Candidates {
     const { placement } = this.#parts;

@@ -85,9 +85,10 @@ export type StartOptions = {
 };
 
 /**
- * Changes the owners of slots. Several peers may want different owners at the same time, and any of them may vanish, but
- * each epoch must get exactly one view. So each slot and epoch has one instance of Paxos. This class is its proposer. The
- * acceptors are the cells of the present view (`ViewServer`), and an owner has one vote for each of its cells.
+ * Changes the owners of slots. Several peers may want different owners at the same time, and any of them may vanish,
+ * but each epoch must get exactly one view. So each slot and epoch has one instance of Paxos. This class is its
+ * proposer. The acceptors are the cells of the present view (`ViewServer`), and an owner has one vote for each of its
+ * cells.
  *
  * The usual attempt has three steps:
  *
@@ -107,8 +108,8 @@ export type StartOptions = {
  *
  * 1. No two attempts of a slot share a ballot. A vote counts only for the ballot that asked for it, and only from the
  *    owner of its cell.
- * 2. If a promise reports an accepted proposal, the attempt proposes the one with the highest ballot, whatever this peer
- *    wants. That proposal may have been chosen already.
+ * 2. If a promise reports an accepted proposal, the attempt proposes the one with the highest ballot, whatever this
+ *    peer wants. That proposal may have been chosen already.
  * 3. Each phase needs a majority of the cells, or all remaining cells. After goodbyes, the ballot must also be at least
  *    as high as every promise of the owners that have left.
  * 4. A view that was chosen without a majority is durable here before this peer uses or announces it. Otherwise this
@@ -233,7 +234,9 @@ export class ViewChanger {
     }
   }
 
-  /** A new ballot that beats all known promises in these slots: this peer's own, and those in the last words of others. */
+  /**
+   * A new ballot that beats all known promises in these slots: this peer's own, and those in the last words of others.
+   */
   #nextBallot(wantedSlots: Iterable<number>): Ballot {
     const { slots, lastWords, ring } = this.#parts;
 
@@ -258,8 +261,9 @@ export class ViewChanger {
   }
 
   /**
-   * The owners to ask. The first attempt leaves out those whose runs have ended, if the rest are a majority: a request for
-   * such an owner would search the ring for it, just when all peers are busy. After a failure, all owners are asked.
+   * The owners to ask. The first attempt leaves out those whose runs have ended, if the rest are a majority: a request
+   * for such an owner would search the ring for it, just when all peers are busy. After a failure, all owners are
+   * asked.
    */
   #votersOf({ slot, base }: Attempt): readonly PeerId[] {
     const running = base.owners.filter(owner => !this.#hasEnded(owner));
@@ -359,8 +363,8 @@ export class ViewChanger {
       if (this.#displacesAlwaysOn(attempt)) attempt.wanted = sameOwners(attempt.base);
 
       // This concerns a peer whose records of the slot were damaged, so that it has lost its promises. If no owner has
-      // accepted anything, no view after `base` exists, and the peer has lost no promise of a later epoch. It must store
-      // that before it proposes, or a crash would make it distrust its new cell as well.
+      // accepted anything, no view after `base` exists, and the peer has lost no promise of a later epoch. It must
+      // store that before it proposes, or a crash would make it distrust its new cell as well.
       if (!inherited && slots.noteLast(attempt.slot, attempt.base)) {
         postponed.push(attempt);
         continue;
@@ -430,10 +434,10 @@ export class ViewChanger {
   }
 
   /**
-   * Whether to ask this owner for its data together with its acceptance. A new cell is normally filled after the view is
-   * chosen. But people leave together: if this peer takes the cell of an owner that has said goodbye, the owner that it
-   * needs as a source may be the next to go. Copying now saves a round trip, and is safe because a cell that has accepted
-   * takes no more writes.
+   * Whether to ask this owner for its data together with its acceptance. A new cell is normally filled after the view
+   * is chosen. But people leave together: if this peer takes the cell of an owner that has said goodbye, the owner that
+   * it needs as a source may be the next to go. Copying now saves a round trip, and is safe because a cell that has
+   * accepted takes no more writes.
    */
   #copiesEarly({ slot, base, proposal }: Attempt, owner: PeerId): boolean {
     const { slots, ring, lastWords, placement } = this.#parts;
@@ -605,7 +609,8 @@ export class ViewChanger {
       const remaining = this.#isObsolete(attempt) ? null : this.#remainingOf(attempt);
       if (!remaining || remaining.replicas.length >= this.#parts.placement.majority) continue;
 
-      // A ballot below a promise of those who left is never enough. The next attempt, without a pause, has a higher one.
+      // A ballot below a promise of those who left is never enough. The next attempt, without a pause, has a higher
+      // one.
       if (compareBallots(attempt.ballot, remaining.above) < 0) this.abandon(attempt.slot);
       else pushTo(byBallot, attempt.ballot, attempt);
     }
@@ -691,8 +696,8 @@ export class ViewChanger {
   }
 
   /**
-   * The request to this owner has ended. Records which of its cells have not voted, and gives up the attempts that can no
-   * longer succeed, instead of waiting for their timeouts.
+   * The request to this owner has ended. Records which of its cells have not voted, and gives up the attempts that can
+   * no longer succeed, instead of waiting for their timeouts.
    */
   #recordAbstentions(
     owner: PeerId,
@@ -729,7 +734,9 @@ export class ViewChanger {
     return !remaining || remaining.replicas.some(replica => abstentions.has(replica));
   }
 
-  /** Ends the attempt, and pauses its slot. `rivalMs`: the time that a competing proposer needs to finish its change. */
+  /**
+   * Ends the attempt, and pauses its slot. `rivalMs`: the time that a competing proposer needs to finish its change.
+   */
   #fail(attempt: Attempt, out: ReplicaOut, rivalMs = 0): void {
     const { slot, base } = attempt;
     this.#attempts.delete(slot);
@@ -761,8 +768,8 @@ export class ViewChanger {
   // Helpers of all phases.
 
   /**
-   * The slot's attempt, if it has this ballot and is not obsolete. An answer can arrive after its attempt has ended, and
-   * must not count for the next one (invariant 1). An obsolete attempt is removed on the way.
+   * The slot's attempt, if it has this ballot and is not obsolete. An answer can arrive after its attempt has ended,
+   * and must not count for the next one (invariant 1). An obsolete attempt is removed on the way.
    */
   #currentAttempt(slot: number, ballot: Ballot): Attempt | null {
     const attempt = this.#attempts.get(slot);
@@ -819,8 +826,8 @@ export class ViewChanger {
 }
 
 /**
- * Whether the remaining cells have accepted the proposal, and its view is on its way to the disk. A restart would find it
- * there, so neither a timeout nor a missing vote ends the attempt any more.
+ * Whether the remaining cells have accepted the proposal, and its view is on its way to the disk. A restart would find
+ * it there, so neither a timeout nor a missing vote ends the attempt any more.
  */
 function isBeingWritten({ untilMs }: Attempt): boolean {
   return untilMs === Infinity;
@@ -843,7 +850,9 @@ function givesCellsTo(peer: PeerId, base: View, { owners }: Proposal): boolean {
   return owners.some((owner, replica) => owner === peer && base.owners[replica] !== peer);
 }
 
-/** The proposal that was accepted with the highest ballot: only that one may have been chosen. Null if there is none. */
+/**
+ * The proposal that was accepted with the highest ballot: only that one may have been chosen. Null if there is none.
+ */
 function highestAccepted(promises: ReadonlyMap<number, Accepted | null>): Proposal | null {
   let best: Accepted | null = null;
   for (const accepted of promises.values()) {

@@ -29,8 +29,8 @@ export function mayReplace(known: Wish | undefined, priority: Wish['priority']):
 /**
  * Keeps the offers that other hosts have made to this peer, one for each slot, until a plan turns them into wishes.
  *
- * No message withdraws an offer. It holds only in the epoch for which it was made, and only while its host repeats it. So
- * a host that changes its mind, or vanishes, leaves nothing behind.
+ * No message withdraws an offer. It holds only in the epoch for which it was made, and only while its host repeats it.
+ * So a host that changes its mind, or vanishes, leaves nothing behind.
  */
 export class ReceivedOffers {
   readonly #parts: ReplicaParts;
