@@ -31,9 +31,9 @@ export const observersArea: Area = {
     'src/core/replication/observation/observe-server.ts': {
       'older-commit-not-told': {
         source: `  onConfirmed(item: Item, out: ReplicaOut): void {
-    this.#tell(item, out);`,
+    this.#reportItem(item, out);`,
         replacement: `  onConfirmed(item: Item, out: ReplicaOut): void {
-    if (this.#byKey.size < 0) this.#tell(item, out);`,
+    if (this.#byKey.size < 0) this.#reportItem(item, out);`,
         why: 'Of two versions that come in the wrong order the first is lost.',
       },
       'lock-is-no-news': {
@@ -61,13 +61,13 @@ export const observersArea: Area = {
     },
     'src/core/replication/observation/observe-client.ts': {
       'late-teller-stays': {
-        source: `if (isLate && teller) this.#change(observation, teller.owner, true, out);`,
-        replacement: `if (isLate && !teller) this.#see(observation, out);`,
+        source: `if (isLate && teller) this.#avoidOwner(observation, teller.owner, out);`,
+        replacement: `if (isLate && !teller) this.#markUnsettled(observation, out);`,
         why: 'An observer without a link to it does not notice that it is gone.',
       },
       'observer-asks-others-for-what-it-holds': {
-        source: `if (this.#isActive(slot)) {`,
-        replacement: `if (slot < 0 && this.#isActive(slot)) {`,
+        source: `if (this.#hasActiveCell(observation.slot)) {`,
+        replacement: `if (observation.slot < 0 && this.#hasActiveCell(observation.slot)) {`,
         why: 'Where three tabs hold everything, each change travels once more to each of them.',
       },
     },
