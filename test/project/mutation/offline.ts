@@ -59,8 +59,8 @@ export const offlineArea: Area = {
     },
     'src/services/collections/local/offline/synchronizer.ts': {
       'overlay-dropped-early': {
-        source: `await RingCopy.read(tables.map(({ ring }) => ring));`,
-        replacement: `await RingCopy.read(tables.flatMap(({ ring }) => (sent[0] && ring.isRead ? [] : ring)));`,
+        source: `await RingCopy.read(copies.map(({ ring }) => ring));`,
+        replacement: `await RingCopy.read(copies.flatMap(({ ring }) => (sent[0] && ring.isRead ? [] : ring)));`,
         why: 'An action leaves the overlay before the rows include its commit, so it vanishes for a moment.',
       },
       'outbox-two-senders': {
