@@ -18,11 +18,10 @@ export const PAGES = [
   'CONTRIBUTING.md',
   'signaling/README.md',
   'scripts/build/README.md',
-  'src/services/collections/README.md',
   'test/README.md',
   'test/services/collections/model/README.md',
   'test/system/monkey/README.md',
-  ...filesIn('src/core', { recursive: true }).filter(path => path.endsWith('.md')),
+  ...filesIn('src', { recursive: true }).filter(path => path.endsWith('.md')),
   ...MANUAL,
 ];
 
