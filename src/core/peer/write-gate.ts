@@ -70,7 +70,7 @@ export type WriteGateOptions = {
   count(name: string): void;
   /** The store has begun to refuse writes: the peer may delete what it can do without. */
   onRefused?(): void;
-  /** The store is full: called at each attempt to write, until `onRoom`. */
+  /** The store is full: called whenever the retries have failed and pause, until `onRoom`. */
   onFull(error: TabringError): void;
   /** The store has taken all refused writes. */
   onRoom(): void;
@@ -302,7 +302,8 @@ export class WriteGate {
       durability === 'strict' ? this.#durableTicket !== ticket : this.#pending.length > 0;
     if (!isNeeded) return;
 
-    // This commit serves all open requests.
+    // This commit takes all pending writes, so it replaces the open requests. If it is relaxed, lazy promises stay held
+    // until a later strict one.
     this.#cancelDelayedCommit?.();
     this.#cancelDelayedCommit = null;
     this.#nextCommit = null;
@@ -445,7 +446,8 @@ export class WriteGate {
     const onAllWritten = (): void => this.#onRoom(ticket);
 
     if (this.#lane && mayUseReserve(all)) {
-      // All changes together add no values, or are a deletion. So they may all use the reserve.
+      // All changes together add no values, or are a deletion, so they may use the reserve. That ends the refusal in one
+      // commit. The lane alone would leave some of them behind, such as views, without which no deletion gets a vote.
       this.#attempt('makeRoom', 'all', all, onAllWritten);
     } else if (round === 'first' || this.#nextDeletions().length > 0) {
       // Deletions go ahead, to make room. The first round does this even without any, which frees replaced values.
@@ -484,6 +486,7 @@ export class WriteGate {
     this.#isRetrying = true;
     this.#cancelRetry();
 
+    // A retry can still come after a callback has stopped the gate. The store then writes nothing.
     const isOver = (): boolean => this.#isStopped;
     this.#options.store[method]?.(changes, isOver, error => {
       this.#isRetrying = false;
@@ -549,7 +552,8 @@ export class WriteGate {
       // "I have stored the item": true if nothing of its slot was refused.
       case 'replica.writeOk':
         return !this.#refusedSlots.has(payload.slot) && !this.#refusedViews.has(payload.slot);
-      // Copies of items: the receiver makes them durable itself, and may have what is only in memory here.
+      // Copies of items, which say nothing about views or about this disk. The receiver stores them itself, so it may
+      // have what is only in memory here.
       case 'replica.fetchOk':
         return true;
       // "I hold these slots" and "these are their views": true if the views are durable.
