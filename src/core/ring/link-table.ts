@@ -253,8 +253,14 @@ export class LinkTable {
   }
 
   /**
-   * Requests a link to `peer`. `link.up` or `link.failed` follows, also when a negotiation is under way already.
-   * No event follows if a link that serves the purpose is open.
+   * Requests a link to `peer`. If none is open, `link.up` or `link.failed` follows, also when a negotiation is under
+   * way already. The exceptions are:
+   *
+   * - No event follows if a link that serves the purpose is open, or if the negotiation is cancelled, as by `hangUp`.
+   * - A `direct` request beside a relayed link or a tunnel fails with `link.noRoute`, or silently (`#reportFailure`).
+   * - A `leg` request leaves a negotiation as it is, so it gets no failure if that was reported before.
+   *
+   * When this class starts a negotiation again by itself, it does so with the purpose `any`.
    */
   connect(peer: PeerId, whereabouts: Whereabouts, out: Out, purpose: Purpose = 'any'): void {
     const isIndirect = this.isRelayed(peer) || this.isTunnel(peer);
@@ -318,6 +324,8 @@ export class LinkTable {
 
   onMessage(from: PeerId, message: LinkMessage, out: Out): void {
     if (message.type === 'link.goodbye') {
+      // The peer ends on purpose, so the ring can repair itself now, without waiting for its silence. The link names
+      // the run that has ended. If there is none, 0 stands for an unknown run.
       const incarnation = this.incarnation(from) ?? 0;
       this.hangUp(from, out);
       out.emit({ type: 'link.down', peer: from, incarnation, isCertain: true });
@@ -473,14 +481,16 @@ export class LinkTable {
     }
     this.#endLinkToFormerRun(peer, incarnation, out);
 
+    // If this side's offer wins, the other side is to answer that, and its own offer is dropped.
     if (current && this.#winsGlare(current, offer.from, out.now)) {
-      // This side's offer may have gone to the former run. Another request repeats it for the new one.
+      // This side's offer may have gone to the former run. Another request repeats it for the new one, or makes a new
+      // offer if the negotiation has just ended with the link to the former run.
       if (isWithFormerRun(current, incarnation)) this.connect(peer, wayBack(offer), out);
       out.count('link.glare');
       return;
     }
 
-    // An answer that replaces a negotiation needs no further room.
+    // At the limit of negotiations the offer is ignored (invariant 5). One that replaces a negotiation needs no room.
     if (!current && !this.#makeRoom('offer', out)) {
       out.count('link.refused');
       return;

@@ -97,6 +97,8 @@ export class Merger {
 
   /** Called when this peer has a place: starts to patrol and to search for lost peers. */
   start(out: RingOut): void {
+    // Only an automatic merger searches by itself (invariant 4). A run gets its place once, so `#isSearching` is only
+    // a guard: a second call would restart the patrol's timer.
     if (!this.#config.isAutomatic || this.#isSearching) return;
 
     this.#isSearching = true;
@@ -137,7 +139,7 @@ export class Merger {
       return;
     }
 
-    // A new run of the peer has no place yet, and joins like any newcomer.
+    // Walks start only for the run that was lost. A new run has no place yet, and joins like any newcomer.
     const isSameRun = lost.ref.incarnation === incarnation;
     if (isSameRun && this.#config.isAutomatic) this.#walker.meet(lost.ref, out);
   }
@@ -153,14 +155,17 @@ export class Merger {
     }
 
     // Without a link, the peer is searched for like a lost one, and `onFound` continues. The first probe is made
-    // at once, both over the ring and as a first contact.
+    // at once, both over the ring and as a first contact. Only later probes depend on this peer being a member.
     this.#passive.add(ref, { isWanted: true }, out);
     this.#scheduleProbe(out);
     connector.want(ref, 'probe', [], out);
     out.emit({ type: 'ring.probe', peers: [ref.peer] });
   }
 
-  /** A first contact with a peer that may be on another ring. It greets this one too, so no answer is needed. */
+  /**
+   * A first contact with a peer that may be on another ring. If it is a member, it greets this one too, so no answer
+   * is needed. If it is not, it has no ring to merge.
+   */
   onFirstContact(peer: PeerId, out: RingOut): void {
     this.greet(peer, { wantsAnswer: false }, out);
   }
@@ -209,9 +214,13 @@ export class Merger {
     return this.#parts.state.standing === 'member';
   }
 
-  /** Begins a requested merge. The peer's answer tells its network and its current position. */
+  /**
+   * Begins a requested merge. The peer's answer tells its network and its current position. The hello is not repeated.
+   * So if one of the two is no member now, the request waits until a hello comes for another reason.
+   */
   #requestHello(peer: PeerId, out: RingOut): void {
-    // Peers that never answer would stay in the set for ever.
+    // Peers that never answer would stay in the set for ever, so a full set is emptied. A late answer then counts as
+    // a hello that was not requested.
     if (this.#requested.size >= REQUESTED_COUNT_MAX) this.#requested.clear();
 
     this.#requested.add(peer);
@@ -221,7 +230,10 @@ export class Merger {
   /** Another peer tells where it stands. If it is of this network, it may be on a second ring, so walks start. */
   #onHello(from: PeerId, { src, terms, wantsAnswer }: RingHello, out: RingOut): void {
     const { state } = this.#parts;
+
+    // `src` must be the peer and the run at the other end of this link, because the walks reach it over that link.
     if (!speaksForItself(this.#parts, from, src, out)) return;
+
     if (!this.#isMember || !state.terms) {
       out.count('ring.mergeNotMember');
       return;
@@ -238,9 +250,9 @@ export class Merger {
       return;
     }
 
-    // A request of the application overrides both reasons to start no walk.
+    // A requested merge always starts walks. Any other hello does so only if they may be needed, and are allowed.
     if (!wasRequested) {
-      // The successor is on this ring already.
+      // The successor is on this ring already. For any other peer, the walks find that out (invariant 2).
       if (state.succ.peer === from) {
         out.count('ring.mergeKnown');
         return;
@@ -270,7 +282,8 @@ export class Merger {
     }
 
     // No way over this ring may lead to the other one, so the driver is asked for a first contact. That is costly,
-    // and most peers that have been lost for long are gone for good. The patrol finds the others.
+    // and most peers that have been lost for long are gone for good. The patrol finds the others. A peer that is no
+    // member could not greet the contact.
     const recent = due.filter(({ probeCount }) => probeCount <= CONTACT_PROBES_MAX);
     if (recent.length > 0 && this.#isMember) {
       out.emit({ type: 'ring.probe', peers: recent.map(({ ref }) => ref.peer) });

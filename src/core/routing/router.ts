@@ -183,8 +183,9 @@ type Out<Payload> = Outbox<RouteMessage<Payload> | BadFinger, never>;
  * 2. Every search ends, after `WALK_MAX` peers at most.
  * 3. `onAnswer` is called exactly once: with the first answer, or with null after the deadline. A request may be
  *    delivered several times, even after that, so its handler must be idempotent.
- * 4. While a target is not found, one request at a time searches for it, ever less often, on behalf of all. So a
- *    peer that is gone does not cost more messages because more requests wait for it.
+ * 4. While a target is not found, its requests take turns to search for it, ever less often. A turn ends when its
+ *    search fails, or after one answer timeout. So a peer that is gone does not cost more messages because more
+ *    requests wait for it.
  * 5. A payload that promises something leaves only when this peer's earlier writes are durable (`holdOf`), even if it
  *    is an answer to this peer itself.
  */
@@ -309,7 +310,7 @@ export class Router<Payload> {
     }
 
     // Requests for a target that was not found take turns (invariant 4). The one whose turn it is keeps the others
-    // waiting for one answer timeout, and may itself repeat meanwhile.
+    // waiting for one answer timeout. It is not held back itself if a lost first hop makes it repeat sooner.
     const miss = this.#missOf(request);
     if (miss) {
       const mustWait = miss.dueMs > out.now && miss.searcher !== number;
@@ -361,7 +362,7 @@ export class Router<Payload> {
       return;
     }
 
-    // The search and the answer both rely on the trail, and every sender adds itself to it.
+    // The search and the answer both rely on the trail. Every sender adds itself to it, so any other is malformed.
     if (message.trail.at(-1) !== from) {
       out.count('route.forgedTrail');
       return;
@@ -417,7 +418,10 @@ export class Router<Payload> {
     out.send(to, { ...message, trail: [...message.trail, this.#ring.self.peer] }, hold);
   }
 
-  /** Keeps a message until this peer has joined. If too many wait, it fails, and a request is repeated later. */
+  /**
+   * Keeps a message until this peer has joined. The queue is bounded, so that other peers cannot fill this one's
+   * memory. If it is full, the message fails, and a request is repeated later.
+   */
   #defer(message: Forward<Payload>, out: Out<Payload>): void {
     if (this.#deferred.length < this.#config.deferredCountMax) this.#deferred.push(message);
     else this.#fail(message, 'route.deferredOverflow', out);
@@ -432,7 +436,8 @@ export class Router<Payload> {
 
   /**
    * Passes a delivered message to a linked peer, which answers the origin in this one's place. Returns false if that
-   * peer is out of reach, or if the trail has no room for another hop.
+   * peer is out of reach, or if the trail has no room for another hop. The message does not wait for the disk, so
+   * this is only for payloads that promise nothing, such as lookups and mail.
    */
   handOn(to: PeerId, delivery: Delivery<Payload>, out: Out<Payload>): boolean {
     if (!this.#search.isUsable(to) || delivery.trail.length >= HOPS_MAX) return false;
@@ -546,7 +551,8 @@ export class Router<Payload> {
     const { only, firstMs, sentMs } = request;
     const isRepeated = request.tries > 1;
 
-    // Only the slowness of peers and links is to count: not a large payload, and not the time of a lost try.
+    // A large payload or a lost try says nothing about the speed of peers and links, so it is not measured. The time
+    // that an answer has waited for the disk does count.
     if (request.isBulky || (isRepeated && firstMs === null)) return;
     const totalMs = out.now - (firstMs ?? sentMs);
 
@@ -586,7 +592,10 @@ export class Router<Payload> {
     this.#setTimer(out);
   }
 
-  /** A peer or its link is lost: the requests whose latest try went through it are repeated at once. */
+  /**
+   * A peer or its link is lost: the requests whose latest try went through it are repeated at once. Those with `via`
+   * are not, because they have no other first hop.
+   */
   onLost(peer: PeerId, out: Out<Payload>): void {
     for (const request of this.#requests.values()) {
       if (request.hops.at(-1) !== peer) continue;

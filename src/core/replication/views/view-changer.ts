@@ -363,8 +363,9 @@ export class ViewChanger {
       if (this.#displacesAlwaysOn(attempt)) attempt.wanted = sameOwners(attempt.base);
 
       // This concerns a peer whose records of the slot were damaged, so that it has lost its promises. If no owner has
-      // accepted anything, no view after `base` exists, and the peer has lost no promise of a later epoch. It must
-      // store that before it proposes, or a crash would make it distrust its new cell as well.
+      // accepted anything, no view after `base` exists, and the peer has lost no promise of a later epoch. `noteLast`
+      // notes that, and returns true if the note is new. It must be stored before the peer proposes. Without it, the
+      // peer would count its new cell as damaged after a crash, and could not vote with it.
       if (!inherited && slots.noteLast(attempt.slot, attempt.base)) {
         postponed.push(attempt);
         continue;
@@ -379,7 +380,8 @@ export class ViewChanger {
     }
 
     // The senior can use its half only if all other owners have confirmed it. A new owner that vanished before doing so
-    // would block the senior, so the exchange of confirmations goes first. Its time does not count against the phase.
+    // would block the senior, so the exchange of confirmations goes first. The attempt can time out during that wait.
+    // If it has not, the second phase gets its whole timeout.
     const proposals = new Set(ready.flatMap(({ proposal }) => proposal ?? []));
     confirmations.whenIntroduced(proposals, () => {
       const current = ready.filter(attempt => this.#isCurrent(attempt));
@@ -387,7 +389,8 @@ export class ViewChanger {
       this.#sendAccept(current, ballot, out);
     });
 
-    // The postponed attempts end here. The next ones find the note of `noteLast`, and go on.
+    // The postponed attempts start the write of their notes, and end like failed ones. The next attempts begin after
+    // the pause, find the notes, and go on. They do not wait for that write.
     if (postponed.length > 0) slots.flush(out);
     for (const attempt of postponed) this.#fail(attempt, out);
   }
@@ -444,7 +447,7 @@ export class ViewChanger {
     const self = ring.self.peer;
 
     // The shortcut is for an owner on its way to half of the cells, with which it outlasts the others. With half, its
-    // own cells overlap with every majority, and it needs no source.
+    // own cells overlap with every majority, and it needs no source. A peer without a cell copies in the usual way.
     const cellCount = slots.get(slot)?.cells.size ?? 0;
     if (cellCount === 0 || cellCount >= placement.recoveryQuorum) return false;
 
@@ -668,7 +671,8 @@ export class ViewChanger {
   ): void {
     const { slots, placement } = this.#parts;
 
-    // A rival is at work. One refusal ends the attempt, so that the rival can finish. The next ballot will be higher.
+    // A rival is at work. One refusal ends the attempt, even while its view is being written, so that the rival can
+    // finish. The next ballot will be higher.
     for (const { slots: runs, promised } of refused) {
       this.#counter = Math.max(this.#counter, promised.counter);
       for (const slot of slotsOf(runs)) {
@@ -721,6 +725,9 @@ export class ViewChanger {
   #isHopeless(attempt: Attempt, votes: Votes): boolean {
     const { degree, majority } = this.#parts.placement;
     const { base, abstentions } = attempt;
+
+    // While no cell has abstained, the attempt waits, even for owners whose runs have ended: a new attempt would need
+    // the same votes. An attempt whose view is being written needs no more votes.
     if (abstentions.size === 0 || isBeingWritten(attempt)) return false;
 
     // Once a cell has abstained, owners whose runs have ended count as lost too. The cell may only have been learning,
