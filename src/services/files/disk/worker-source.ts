@@ -97,8 +97,14 @@ async function takeTurn(blob) {
 	blob.sinceMs = performance.now();
 	do {
 		const request = blob.queue.shift();
-		if (request) await answer(request, () => run(blob, request));
-		else await new Promise((resolve) => setTimeout(blob.wake = resolve, leftMs()));
+		if (request) {
+			await answer(request, () => run(blob, request));
+		} else {
+			await new Promise((resolve) => {
+				blob.wake = resolve;
+				setTimeout(resolve, leftMs());
+			});
+		}
 	} while (leftMs() > 0 && (blob.handle || blob.queue.length > 0));
 	closeHandle(blob);
 	blob.isWanted = false;

@@ -42,7 +42,10 @@ export class PictureQueue {
     const due = this.#frames.splice(0, dueCount);
     const staleMs = (due.at(-1)?.captureMs ?? 0) - STALE_MS;
     return due.filter(frame => {
-      if (frame.layer === 0 || frame.captureMs > staleMs) this.#release(frame);
+      const isWanted = frame.layer === 0 || frame.captureMs > staleMs;
+      if (!isWanted) return false;
+
+      return this.#release(frame);
     });
   }
 
