@@ -13,7 +13,21 @@ describe('a table in CSV', () => {
   it('gives back what was written, with any separator and line end', () => {
     const cell = fc.oneof(
       fc.string({
-        unit: fc.constantFrom('"', "'", ',', ';', '\t', '|', '\n', '\r', ' ', 'a', '=', '-'),
+        unit: fc.constantFrom(
+          '"',
+          "'",
+          ',',
+          ';',
+          '\t',
+          '|',
+          '\n',
+          '\r',
+          ' ',
+          'a',
+          '=',
+          '-',
+          '\u2060',
+        ),
       }),
       fc.string({ unit: 'binary' }),
     );
@@ -53,6 +67,33 @@ describe('a table in CSV', () => {
   it('says in which line a quote is wrong', () => {
     expect(() => read('a,b\n"c\nd",e\n"f,g\n')).to.throw('line 4: a cell begins with a quote');
     expect(() => read('a\n"b" c')).to.throw('line 2');
+  });
+
+  it('has no formula for a spreadsheet that splits at another separator, and so ignores the quotes', () => {
+    const text = fc.string({
+      unit: fc.constantFrom('"', ',', ';', '\t', '\n', ' ', 'a', '=', '@'),
+    });
+    const separator = fc.constantFrom(',', ';', '\t');
+    fc.assert(
+      fc.property(text, separator, separator, (name, own, other) => {
+        fc.pre(own !== other);
+        const line = ['m1', writeCell(name, own), 'last'].join(own);
+        for (const cell of line.split(new RegExp(`[${other}\n]`))) {
+          expect(cell, line).not.to.match(/^[ "]*[=@]/);
+        }
+      }),
+      { seed: 4, numRuns: 1_000 },
+    );
+  });
+
+  it('quotes a text with any usual separator, for a spreadsheet that splits at all of them', () => {
+    expect(['a;b', 'a\tb'].map(text => writeCell(text, ','))).to.eql(['"a;b"', '"a\tb"']);
+    expect(writeCell('a,b', ';')).to.equal('"a,b"');
+  });
+
+  it('marks nothing after the separator of the file, so that JSON in a cell stays valid', () => {
+    expect(writeCell('[1,-2]', ',')).to.equal('"[1,-2]"');
+    expect(withoutMark("run('a','-v')")).to.equal("run('a','-v')");
   });
 
   it('has no formulas but texts', () => {
