@@ -1,1 +1,9 @@
-export { decode, encode, isValue } from '../core/kernel/codec.ts';
+export {
+  decode,
+  decodeEnvelope,
+  DEPTH_MAX,
+  encode,
+  encodeEnvelope,
+  ENVELOPE_DEPTH_MAX,
+  isValue,
+} from '../core/kernel/codec.ts';

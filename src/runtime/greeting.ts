@@ -65,6 +65,9 @@ const STRANGER = 'the other side does not use the tabring protocol';
 /** Timeout of a greeting: a live page of ours answers at once. */
 const GREETING_MS = 5_000;
 
+/** A greeting has some hundred bytes. Its sender is not known yet, so a longer one is not decoded. */
+const GREETING_BYTES_MAX = 64 * 2 ** 10;
+
 /**
  * Says hello on a fresh link and waits for the other side's hello. Later messages on the link wait until the caller
  * sets `onMessage`, which it does in the same task in which this resolves. Rejects with `TabringError`
@@ -110,7 +113,7 @@ export function greet(
       link.send(encode({ type: 'proof', proof: secret.prove(saidBy(own, other, link)) }));
     };
     link.onMessage = message => {
-      const value = decode(message)?.value;
+      const value = decode(message, GREETING_BYTES_MAX)?.value;
       if (!other || !secret) return onHello(value);
       const parsed = v.safeParse(proving, value);
       const said = saidBy(other, own, { fingerprints: swapped(link.fingerprints) });

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { decode, encode, LARGE_BYTES_MAX } from '../kernel/codec.ts';
+import { decode, DEPTH_MAX, encode, LARGE_BYTES_MAX, type ShapeLimits } from '../kernel/codec.ts';
 import { assert, type Hold } from '../kernel/machine.ts';
 import {
   typeOf,
@@ -110,11 +110,27 @@ export function encodeMessage(message: PeerMessage): Uint8Array {
   return encode(message);
 }
 
+/**
+ * Values travel as bytes, so a message has few parts for its size. The largest plan with all its votes has
+ * 1,700,000. Without a limit, a message of 15 MiB could be fifteen million arrays, and stop a tab for seconds.
+ */
+const MESSAGE_SHAPE: ShapeLimits = { depthMax: DEPTH_MAX, partCountMax: 2 ** 21 };
+
 /** Decodes the bytes received over a link; null if they are not a valid message. Never throws. */
 export function decodeMessage(bytes: Uint8Array): PeerMessage | null {
-  const decoded = decode(bytes, LARGE_BYTES_MAX);
-  if (!decoded || !isValid(LINKED, decoded.value)) return null;
-  const message = decoded.value as PeerMessage;
+  return asMessage(decodeReceived(bytes));
+}
+
+/** The first step of `decodeMessage`. Returns undefined for bytes that are no value within a message's limits. */
+export function decodeReceived(bytes: Uint8Array): unknown {
+  return decode(bytes, LARGE_BYTES_MAX, MESSAGE_SHAPE)?.value;
+}
+
+/** The second step of `decodeMessage`. Returns null for a value that is not a valid message. */
+export function asMessage(value: unknown): PeerMessage | null {
+  if (!isValid(LINKED, value)) return null;
+
+  const message = value as PeerMessage;
   const isRouted = message.type === 'route.forward' || message.type === 'route.answer';
   if (isRouted && !isValid(ROUTED, message.payload)) strangePayloads.add(message.payload);
   return message;

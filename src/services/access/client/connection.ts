@@ -160,7 +160,7 @@ export class Connection {
 
   /** Does nothing without a link. */
   send(frame: ClientFrame): void {
-    this.#link?.channel.send(encodeFrame(frame));
+    this.#link?.channel.send(encodeFrame(frame, { isDeep: this.offers('deep') }));
   }
 
   close(): void {
@@ -268,7 +268,7 @@ export class Connection {
       const text = `the gateway's release cannot ${own} a group`;
       return entry.onError(new AccessError('unsupported', text));
     }
-    const bytes = encodeFrame(frame);
+    const bytes = encodeFrame(frame, { isDeep: this.offers('deep') });
     if (!this.#pieces || !entry.onSending || bytes.length <= SMALL_BYTES) {
       return this.#link.channel.send(bytes);
     }
@@ -333,7 +333,7 @@ export class Connection {
     this.error = null;
     if (this.offers('pieces')) {
       this.#pieces = new Pieces(this.environment, frame => this.send(frame));
-      this.send({ type: 'got' });
+      this.send({ type: 'got', isDeep: true });
     }
     for (const entry of this.#requests.values()) this.#request(entry);
     this.listeners.emit();

@@ -1,6 +1,6 @@
 import type { Value } from '../../../index.ts';
 import { isRecord } from '../../../kit/checks.ts';
-import { isValue } from '../../../kit/codec.ts';
+import { DEPTH_MAX, ENVELOPE_DEPTH_MAX, isValue } from '../../../kit/codec.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
 import {
   changedFields,
@@ -30,7 +30,8 @@ const SEND_MS = 120_000;
 const BATCH_BYTES_MAX = 2 * 2 ** 20 - 2 ** 14;
 /** Further actions wait for the next batch, so that one batch does not use up the budget of bytes. */
 const USUAL_BYTES_MAX = 2 ** 20;
-const DEPTH_MAX = 58;
+/** The levels of a frame around an action, with room to spare. */
+const FRAME_LEVEL_COUNT = 6;
 
 const NO_RUN = { outline: 0, created: [] };
 
@@ -59,8 +60,10 @@ export class RemoteSender {
   ): Promise<number> {
     await this.#connection.reach();
     const [first] = all as readonly [SavedAction];
-    const sendable = given ? [] : toWire(all, action => !this.results.has(idOf(action)));
-    const failure = given ?? (sendable.length === 0 ? unsendable(wireOf(first)) : null);
+    const frameDepthMax = this.#connection.offers('deep') ? ENVELOPE_DEPTH_MAX : DEPTH_MAX;
+    const depthMax = frameDepthMax - FRAME_LEVEL_COUNT;
+    const sendable = given ? [] : toWire(all, depthMax, action => !this.results.has(idOf(action)));
+    const failure = given ?? (sendable.length === 0 ? unsendable(wireOf(first), depthMax) : null);
     const actions = failure
       ? [wireOf({ ...first, args: null, input: null, ignored: [], seen: [], run: NO_RUN })]
       : sendable;
@@ -117,13 +120,14 @@ export function ringLineage(lineage: string): string {
 /** The first actions that fit a frame. A write whose caller awaits the commit cannot wait for a new page. */
 function toWire(
   actions: readonly Outgoing[],
+  depthMax: number,
   canWait: (action: Outgoing) => boolean,
 ): WireAction[] {
   const batch: WireAction[] = [];
   let byteCount = 0;
   for (const action of actions) {
     const wire = { ...wireOf(action), canWait: canWait(action) };
-    if (!isValue(wire, DEPTH_MAX) || rowCountOf(wire) > SEEN_COUNT_MAX) break;
+    if (!isValue(wire, depthMax) || rowCountOf(wire) > SEEN_COUNT_MAX) break;
     byteCount += sizeOf(wire);
     if (byteCount > (batch.length === 0 ? BATCH_BYTES_MAX : USUAL_BYTES_MAX)) break;
     batch.push(wire);
@@ -135,12 +139,14 @@ function rowCountOf({ seen, run }: WireAction): number {
   return seen.length + (run?.created.length ?? 0);
 }
 
-function unsendable(action: WireAction): Failure {
-  const message = !isValue(action, DEPTH_MAX)
-    ? `the action has more than ${DEPTH_MAX - 1} levels, a malformed text, or a property named __proto__`
-    : rowCountOf(action) > SEEN_COUNT_MAX
-      ? `the action writes more than ${SEEN_COUNT_MAX} rows`
-      : `the action has ${sizeOf(action)} bytes; the limit is ${BATCH_BYTES_MAX}`;
+function unsendable(action: WireAction, depthMax: number): Failure {
+  let message = `the action has ${sizeOf(action)} bytes; the limit is ${BATCH_BYTES_MAX}`;
+  if (!isValue(action, depthMax)) {
+    message = `the action has more than ${depthMax - 1} levels, a malformed text, or a property named __proto__`;
+  } else if (rowCountOf(action) > SEEN_COUNT_MAX) {
+    message = `the action writes more than ${SEEN_COUNT_MAX} rows`;
+  }
+
   return { name: 'AccessError', code: 'invalid-argument', message };
 }
 

@@ -33,6 +33,8 @@ export class LinkOutput {
   readonly #signal: AbortSignal;
   /** Null for a client that has not asked for pieces. */
   #pieces: Pieces | null = null;
+  /** Whether the client reads frames that are deeper than a value. */
+  #isDeep = false;
 
   /** `signal` fires when the link closes. */
   constructor(ports: OutputPorts, signal: AbortSignal) {
@@ -47,6 +49,7 @@ export class LinkOutput {
   ): { frame: ClientFrame; byteCount: number } | 'taken' | 'invalid' {
     if (frame.type !== 'piece' && frame.type !== 'got') return { frame, byteCount };
     this.#pieces ??= new Pieces(this.#ports.services.ring.environment, each => this.send(each));
+    if (frame.type === 'got' && frame.isDeep) this.#isDeep = true;
     const isExpected = frame.type === 'got' && this.#pieces.waitingMs < Infinity;
     if (isExpected) this.#ports.flood.excuse(0);
     const bytes = this.#pieces.take(frame);
@@ -67,7 +70,7 @@ export class LinkOutput {
     let byteCount: number = 0;
     let isAnnounced: boolean = false;
     const send = (frame: GatewayFrame): Promise<void> => {
-      const bytes = encodeFrame(frame);
+      const bytes = encodeFrame(frame, { isDeep: this.#isDeep });
       if (!this.#pieces || bytes.length <= SMALL_BYTES || this.#signal.aborted) {
         return this.#sendWhole(bytes);
       }

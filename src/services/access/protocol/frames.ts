@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import type { Value } from '../../../index.ts';
-import { decode, encode } from '../../../kit/codec.ts';
+import { decodeEnvelope, encode, encodeEnvelope } from '../../../kit/codec.ts';
 import { DIGEST_BYTES } from './digests.ts';
 import { LEVELS } from './levels.ts';
 
@@ -17,6 +17,7 @@ export const FEATURES: string[] = [
   'files',
   'group-edits',
   'has',
+  'deep',
 ];
 export const PRESENCE_BYTES_MAX = 1_024;
 /** A receipt remembers the writers of this many actions. */
@@ -264,7 +265,8 @@ const topicSchema = v.variant('type', [
 /** See `Pieces`. If the gateway offers `pieces`, a client asks for them with a first `got`. */
 const pieceSchemas = [
   kind('piece', { bytes: v.instance(Uint8Array), restCount: count }),
-  kind('got', {}),
+  /** With `isDeep` in its first one, a client says that it reads envelopes. Wire: missing before 0.9.0. */
+  kind('got', { isDeep: v.exactOptional(v.boolean()) }),
 ] as const;
 
 const clientFrameSchema = v.variant('type', [
@@ -370,8 +372,15 @@ export function isFileCall(call: Call): call is FileCall {
   return fileCallSchemas.some(({ entries }) => entries.type.literal === call.type);
 }
 
-export function encodeFrame(frame: ClientFrame | GatewayFrame): Uint8Array {
-  return encode(frame);
+/**
+ * A frame wraps rows of the full depth, so it is an envelope. Wire: releases before 0.9.0 close the link at a frame
+ * that is deeper than a value. Without `isDeep` such a frame throws instead, which fails only its own call.
+ */
+export function encodeFrame(
+  frame: ClientFrame | GatewayFrame,
+  { isDeep = false } = {},
+): Uint8Array {
+  return isDeep ? encodeEnvelope(frame) : encode(frame);
 }
 
 /** Null for anything that is no frame of a client. Never throws. */
@@ -385,6 +394,6 @@ export function parseGatewayFrame(frame: Uint8Array): GatewayFrame | null {
 }
 
 function parse<Frame>(schema: v.GenericSchema<unknown, Frame>, frame: Uint8Array): Frame | null {
-  const result = v.safeParse(schema, decode(frame)?.value, { abortEarly: true });
+  const result = v.safeParse(schema, decodeEnvelope(frame)?.value, { abortEarly: true });
   return result.success ? result.output : null;
 }

@@ -1,11 +1,11 @@
 import type { Value } from '../../../index.ts';
+import { DEPTH_MAX } from '../../../kit/codec.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
 import { FileError } from './file-error.ts';
 import type { Fields } from './row-reader.ts';
 
-/** The limits of a value in a ring. An index entry wraps its row in one more level. */
+/** The limit of a value in a ring. */
 const ROW_BYTES_MAX = 2 ** 20;
-const DEPTH_MAX = 62;
 
 /** Room for the version byte of the encoding and for the schema version and the creation id of the row. */
 const OVERHEAD_BYTES = 64;
@@ -29,9 +29,10 @@ function checkValue(value: unknown, depth: number, refuse: (what: string) => nev
   if (typeof value === 'number' && !Number.isFinite(value)) refuse(`the value ${value}`);
   if (typeof value === 'string' && !value.isWellFormed()) refuse('a lone surrogate');
   if (['boolean', 'number', 'string'].includes(typeof value)) return;
-  if (value === null || value instanceof Uint8Array) return;
+  if (value === null) return;
   if (typeof value !== 'object') return refuse(`a value of type ${typeof value}`);
-  if (depth > DEPTH_MAX) refuse(`more than ${DEPTH_MAX} levels of nesting`);
+  if (depth >= DEPTH_MAX) refuse(`more than ${DEPTH_MAX} levels of nesting, counting the row`);
+  if (value instanceof Uint8Array) return;
   const isArray = Array.isArray(value);
   if (!isArray && ![null, Object.prototype].includes(Object.getPrototypeOf(value) as object)) {
     refuse(`an instance of ${value.constructor.name}`);

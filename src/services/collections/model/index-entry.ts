@@ -1,5 +1,6 @@
 import { utf8Length } from '../../../kit/bytes.ts';
 import { kindOf } from '../../../kit/checks.ts';
+import { DEPTH_MAX, isValue } from '../../../kit/codec.ts';
 import { CollectionError } from './errors.ts';
 import { withFolded } from './folded.ts';
 import type { IndexDeclaration, RowShape } from './schema-record.ts';
@@ -41,7 +42,7 @@ export interface NewRow {
  * Index entries have the whole row up to this size, so that a page of an index is one read of one run. Of
  * larger ones, which would be written many times over, they have the key.
  */
-export const EMBEDDED_BYTES_MAX = 2_048;
+const EMBEDDED_BYTES_MAX = 2_048;
 
 /** Sort keys of a ring have at most 1 KiB, together with what their partition takes. */
 const KEY_BYTES_MAX = 768;
@@ -51,13 +52,18 @@ export type IndexEntry =
   | { readonly id: RowId; readonly row: StoredRow }
   | { readonly id: RowId; readonly stamp: number };
 
+/** Whether index entries contain this row. An entry adds a level, so a row of the full depth does not fit. */
+export function isEmbedded(row: StoredRow): boolean {
+  return sizeOf(row) <= EMBEDDED_BYTES_MAX && isValue(row, DEPTH_MAX - 1);
+}
+
 /** An entry that is to be written draws its stamp from `source`. */
 export function entryOf(
   id: RowId,
   row: StoredRow,
   source: { random(): number } = Math,
 ): IndexEntry {
-  if (sizeOf(row) <= EMBEDDED_BYTES_MAX) return { id, row };
+  if (isEmbedded(row)) return { id, row };
   return { id, stamp: Math.floor(source.random() * 2 ** 32) };
 }
 

@@ -5,7 +5,7 @@ import { entryKey } from '../../model/entries.ts';
 import { invalid } from '../../model/errors.ts';
 import { withFolded } from '../../model/folded.ts';
 import {
-  EMBEDDED_BYTES_MAX,
+  isEmbedded,
   indexKey,
   rowKey,
   type NewRow,
@@ -128,8 +128,7 @@ export async function writeRow(
       after && index.isUnique ? `${index.id} ${indexKey(index, after, id)}` : [],
     );
     // The index entries of a row that has shrunk this far grow, because they now contain it.
-    const isLarge = (row: StoredRow): boolean => sizeOf(row) > EMBEDDED_BYTES_MAX;
-    if (indexes[0] && before && after && isLarge(before) && !isLarge(after)) {
+    if (indexes[0] && before && after && !isEmbedded(before) && isEmbedded(after)) {
       writes.push(() => passFullVault(tx));
     }
     const { journal } = layout.rows;

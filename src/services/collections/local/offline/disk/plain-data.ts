@@ -6,8 +6,11 @@ import { sizeOf } from '../../../model/values/value-size.ts';
 const BYTES_MAX = 1.5 * 2 ** 20;
 const DEPTH_MAX = 64;
 
-/** The bytes of an action's argument. Throws `invalid-argument` unless it is plain data within the limits. */
-export function measure(args: unknown): number {
+/**
+ * The bytes of an action's argument. Throws `invalid-argument` unless it is plain data within the limits. The outer
+ * `wrapperCount` levels are the outbox's own, and do not count.
+ */
+export function measure(args: unknown, wrapperCount = 0): number {
   let byteCount = 0;
   const visit = (value: unknown, depth: number): void => {
     if (depth > DEPTH_MAX) throw invalid(`an action's data must have at most ${DEPTH_MAX} levels`);
@@ -23,7 +26,7 @@ export function measure(args: unknown): number {
       );
     }
   };
-  visit(args, 0);
+  visit(args, -wrapperCount);
   return byteCount;
 }
 

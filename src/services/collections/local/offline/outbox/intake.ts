@@ -195,7 +195,10 @@ export class Intake {
   async #admit(intent: Intent, { mustSucceed, signal }: Terms) {
     const { mirror, refresh } = this.#ports;
     if (this.#end) throw this.#end;
-    const byteCount = measure(intent.args) + ('input' in intent ? measure(intent.input) : 0);
+    // An update is saved as `{ id, changes }`, and its changes may be as deep as a row.
+    const wrapperCount = intent.kind === 'row' && intent.name === 'update' ? 1 : 0;
+    const byteCount =
+      measure(intent.args, wrapperCount) + ('input' in intent ? measure(intent.input) : 0);
     if (!mirror.meta) await mirror.catchUp();
     const finish = (await this.#ports.waitingRoom(mirror.waiting.length > 0))?.admit;
     signal?.throwIfAborted();
