@@ -53,7 +53,27 @@ const noLogicalStatements = {
   }),
 };
 
+/**
+ * Valibot collects every issue by default, so a list of a million wrong items costs a million issues. Most input comes
+ * from other tabs or from visitors, and no caller reads more than the first issue.
+ */
+const parseAbortsEarly = {
+  create: context => ({
+    CallExpression(node) {
+      const callee = context.sourceCode.getText(node.callee);
+      if (callee !== 'v.parse' && callee !== 'v.safeParse') return;
+      if (node.arguments.length > 2) return;
+
+      context.report({ node, message: 'Pass { abortEarly: true } as the third argument.' });
+    },
+  }),
+};
+
 export default {
   meta: { name: 'tabring' },
-  rules: { 'no-packed-values': noPackedValues, 'no-logical-statements': noLogicalStatements },
+  rules: {
+    'parse-aborts-early': parseAbortsEarly,
+    'no-packed-values': noPackedValues,
+    'no-logical-statements': noLogicalStatements,
+  },
 };
