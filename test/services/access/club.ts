@@ -182,8 +182,6 @@ export interface ServeChoices extends Partial<Omit<ServeOptions, 'rules'>> {
 export interface ConnectChoices extends Partial<ClientParts> {
   readonly keys?: CryptoKeyPair;
   readonly offline?: boolean;
-  /** Default: today's client. */
-  readonly open?: typeof openClient;
   /** Default: all gateways in turn. */
   readonly via?: readonly Post[];
 }
@@ -292,7 +290,6 @@ export class Club extends World {
   async connect({
     keys: given,
     offline = false,
-    open = openClient,
     via,
     ...parts
   }: ConnectChoices = {}): Promise<Guest> {
@@ -304,7 +301,7 @@ export class Club extends World {
       return this.dial(posts[count++ % posts.length] as Post);
     };
     const dialer = async () => ({ dial, close: () => {} });
-    const client = await open(parts.identity ? {} : { keys }, {
+    const client = await openClient(parts.identity ? {} : { keys }, {
       network: 'club',
       version: 0,
       address: () => this.address,

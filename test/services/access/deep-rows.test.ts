@@ -114,10 +114,22 @@ describe('a row with 64 levels', () => {
     }));
 
   it('fails only its own read for a client of release 0.8.0, which cannot decode its frame', () =>
-    inClub(async (club, { ring, errors }) => {
+    inClub(async (club, post) => {
+      const { ring, gateway, errors } = post;
       const own = open(ring).outlines;
       await own.insertAll([deepRow('a'), { id: 'b', title: 'b', items: 1 }]);
-      const { client } = await club.admit('reader', { open: previous.openClient });
+      const dial = async () => club.dial(post);
+      const client = await previous.openClient(
+        { keys: await club.newKeys() },
+        {
+          network: 'club',
+          version: 0,
+          address: () => club.address,
+          environment: club.environment,
+          dialer: async () => ({ dial, close: () => {} }),
+        },
+      );
+      await client.accept(await gateway.invite({ level: 'reader' }));
       const outlines = previous.collections.collection<Outline>(client, 'outlines');
 
       expect(await codeOf(outlines.get('a'))).to.equal('failed');
