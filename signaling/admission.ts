@@ -1,4 +1,5 @@
 import { refusalOf, type Access } from '../src/runtime/vault/server/stored-log.ts';
+import type { Holding } from './holdings.ts';
 import { Refusal } from './protocol.ts';
 import { hashOf } from './vaults/files.ts';
 import type { Vaults } from './vaults/vaults.ts';
@@ -28,9 +29,13 @@ export class Admission {
     this.#onExpelled = onExpelled;
   }
 
-  /** Null if the pass is accepted. Never rejects. */
-  async refusalOf(pass: Pass): Promise<PassRefusal | null> {
-    return refusalOfPass(await this.#accessOf(pass.network), pass);
+  /** Null if the pass is accepted. A pass is refused if its connection ends before the check. Never rejects. */
+  async refusalOf(pass: Pass, holding: Holding): Promise<PassRefusal | null> {
+    if (!this.#vaults || !isClosed(pass.network)) return null;
+
+    const check = async () => ({ code: refusalOfPass(await this.#accessOf(pass.network), pass) });
+    const checked = await this.#vaults.turns.run(holding, check);
+    return checked ? checked.code : 'secret-unknown';
   }
 
   /** Enters the page, or expels it and throws a `Refusal`. */
@@ -42,11 +47,11 @@ export class Admission {
   }
 
   /** Calls `onAdmitted` unless the pass is refused, or the page leaves or shows another one meanwhile. Never rejects. */
-  async admit(page: string, pass: Pass, onAdmitted: () => void): Promise<void> {
+  async admit(page: string, pass: Pass, holding: Holding, onAdmitted: () => void): Promise<void> {
     const known = this.#passes.get(page);
     const isKnown = known?.network === pass.network && known.vaultToken === pass.vaultToken;
     this.#unchecked.set(page, pass);
-    const refusal = isKnown ? null : await this.refusalOf(pass);
+    const refusal = isKnown ? null : await this.refusalOf(pass, holding);
     if (this.#unchecked.get(page) !== pass) return;
     this.#unchecked.delete(page);
     if (refusal) return;
@@ -79,10 +84,12 @@ export class Admission {
 
   /** While the database is down, all passes count. Links still need the network's secret. */
   async #accessOf(network: string): Promise<Access | null> {
-    if (!network.startsWith('closed ')) return null;
+    if (!isClosed(network)) return null;
     return (await this.#vaults?.vaultOf(network).catch(() => null)) ?? null; // The storage reports it.
   }
 }
+
+const isClosed = (network: string): boolean => network.startsWith('closed ');
 
 function refusalOfPass(access: Access | null, { vaultToken }: Pass): PassRefusal | null {
   const hash = vaultToken === undefined ? null : hashOf(Buffer.from(vaultToken, 'hex'));

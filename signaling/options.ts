@@ -18,6 +18,8 @@ type ServerOptions = {
   readonly iceServers?: readonly IceServer[];
   /** The maximum number of connected pages. Default 5,000. */
   readonly clientCountMax?: number;
+  /** The memory that the server holds for all connections together, in bytes. Default 64 MiB. */
+  readonly heldBytesMax?: number;
   /** Whether the last entry of `X-Forwarded-For` is the visitor's address. Default false. */
   readonly trustsProxy?: boolean;
   /** A websocket is pinged after this long without traffic, and closed after three times as long. Default 10,000. */

@@ -1,20 +1,26 @@
 import { nameOf, type Listening } from '../../src/runtime/tunnel/frames.ts';
 
+/** The map and the entries of one name. */
+const NAME_COST_BYTES = 384;
+
 /** The pages that take calls, by network and name. */
 export class Names {
   /** For each name, the incarnation with which each page listens. Later pages come last. */
   readonly #pages = new Map<string, Map<string, number>>();
   readonly #keysOfPage = new Map<string, readonly string[]>();
 
-  /** Replaces the names of a page. It always has its own id, which its token has proved. */
-  set(page: string, { network, peers }: Listening): void {
+  /** Replaces the names of a page. It always has its own id, which its token has proved. Returns the memory that they take. */
+  set(page: string, { network, peers }: Listening): number {
     this.delete(page);
     const names = new Map(peers.map(([peer, run]) => [keyOf(network, nameOf('peer', peer)), run]));
     names.set(keyOf(network, nameOf('page', page)), 0);
     for (const [key, incarnation] of names) {
       this.#pages.set(key, (this.#pages.get(key) ?? new Map()).set(page, incarnation));
     }
-    this.#keysOfPage.set(page, [...names.keys()]);
+
+    const keys = [...names.keys()];
+    this.#keysOfPage.set(page, keys);
+    return keys.reduce((bytes, key) => bytes + 2 * key.length + NAME_COST_BYTES, 0);
   }
 
   delete(page: string): void {

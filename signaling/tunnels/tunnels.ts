@@ -14,6 +14,8 @@ import {
 } from '../../src/runtime/tunnel/frames.ts';
 import type { Pass, PassRefusal } from '../admission.ts';
 import { Budget } from '../budget.ts';
+import { COUNTED } from '../counted-socket.ts';
+import type { Holding, Holdings } from '../holdings.ts';
 import { parseUrl } from '../http.ts';
 import { ID_PATTERN } from '../protocol.ts';
 import { Names } from './names.ts';
@@ -32,22 +34,28 @@ const LAST_FRAMES_MS = 5_000;
 /** What is kept for one direction of a tunnel. A page's credit stays below it. */
 const TUNNEL_BYTES_MAX = 2 ** 20;
 
-/** Above this sum for all websockets, the one for which the most is kept is closed. */
-const TOTAL_BYTES_MAX = 64 * 2 ** 20;
+/** The objects and texts of one end of a tunnel, or of a call. */
+const END_BYTES = 1_024;
+
+/** What each frame of a beacon takes beside its text. */
+const TEXT_COST_BYTES = 32;
 
 const NETWORK_BYTES = { burst: 2 ** 20, perSecond: 8 * 2 ** 20 };
 const TOTAL_BYTES = { burst: 4 * 2 ** 20, perSecond: 32 * 2 ** 20 };
 
 export type TunnelsOptions = {
   readonly socketCountMax: number;
+  readonly holdings: Holdings;
   /** Announces a call on the PeerServer websocket of this page. */
   announce(page: string, call: IncomingCall): void;
   /** Why the caller may not use its network; null if it may. Never rejects. */
-  refusalOf(pass: Pass): Promise<PassRefusal | null>;
+  refusalOf(pass: Pass, holding: Holding): Promise<PassRefusal | null>;
 };
 
 type Page = {
   readonly socket: PageSocket;
+  /** Counts the ends and the beacon, which may outlive the websocket. */
+  readonly state: Holding;
   readonly secret: string;
   readonly ends: Map<number, End>;
   /** When its tunnels end; Infinity while the websocket is open. */
@@ -77,10 +85,9 @@ export class Tunnels {
   readonly names = new Names();
   readonly #options: TunnelsOptions;
   readonly #server = new WebSocketServer({
-    noServer: true,
+    ...COUNTED,
     clientTracking: false,
     maxPayload: SOCKET_FRAME_BYTES_MAX,
-    autoPong: false, // Its unread pongs would bypass the limit of memory.
   });
   /** By the secret of their websocket. */
   readonly #pages = new Map<string, Page>();
@@ -91,7 +98,6 @@ export class Tunnels {
   readonly #budget = new Budget(TOTAL_BYTES, performance.now());
   #tunnelCount = 0;
   #carriedBytes = 0;
-  #queuedBytes = 0;
 
   constructor(options: TunnelsOptions) {
     this.#options = options;
@@ -107,15 +113,17 @@ export class Tunnels {
     const [secret = ''] = [...parseUrl(request.url).query].find(([, value]) => value === '') ?? [];
     const isFull = this.#pages.size >= this.#options.socketCountMax;
     if (isFull || !ID_PATTERN.test(secret) || this.#pages.has(secret)) return void stream.destroy();
-    this.#server.handleUpgrade(request, stream, head, socket => this.#add(socket, secret));
+    this.#server.handleUpgrade(request, stream, head, socket => this.#add(socket, stream, secret));
   }
 
   /** Passes on what a page has written after its browser closed the websocket, and ends its tunnels. */
   takeLastFrames({ secret, frames }: LastFrames): void {
     const page = this.#pages.get(secret);
-    if (!page) return;
+    if (!page || page.state.isEnded) return;
+    const addedBytes = bytesOf(frames) - bytesOf(page.lastFrames ?? []);
     page.lastFrames = frames;
     if (page.endMs < Infinity) this.#remove(page);
+    else page.state.hold(addedBytes);
   }
 
   /** Ends the calls and websockets whose time is up. */
@@ -150,10 +158,11 @@ export class Tunnels {
     for (const { socket } of this.#pages.values()) socket.destroy();
   }
 
-  #add(socket: WebSocket, secret: string): void {
-    const onQueued = (bytes: number): void => this.#onQueued(bytes);
+  #add(socket: WebSocket, stream: Duplex, secret: string): void {
+    const pageSocket = new PageSocket(socket, stream);
     const page: Page = {
-      socket: new PageSocket(socket, onQueued),
+      socket: pageSocket,
+      state: this.#options.holdings.add(pageSocket.holding.address, () => this.#drop(page)),
       secret,
       ends: new Map(),
       endMs: Infinity,
@@ -161,10 +170,11 @@ export class Tunnels {
     };
     this.#pages.set(secret, page);
     socket.on('message', (data: Buffer, isBinary) => {
+      if (page.state.isEnded) return;
       if (isBinary && data.length > TUNNEL_ID_BYTES) return this.#carry(page, data);
       const frame = isBinary ? null : parsePageFrame(data.toString());
       if (frame) this.#onFrame(page, frame);
-      else page.socket.destroy();
+      else this.#drop(page);
     });
     socket.on('close', code => {
       if (code === GOING_AWAY && !page.lastFrames) page.endMs = performance.now() + LAST_FRAMES_MS;
@@ -172,8 +182,17 @@ export class Tunnels {
     });
   }
 
+  /** Any frame may cause this, so the tunnels end later: with the websocket, or at the next sweep. */
+  #drop(page: Page): void {
+    page.lastFrames = [];
+    page.endMs = -Infinity;
+    page.socket.destroy();
+  }
+
   #remove(page: Page): void {
+    if (this.#pages.get(page.secret) !== page) return;
     this.#pages.delete(page.secret);
+    page.state.end();
     for (const text of page.lastFrames ?? []) {
       const data = Buffer.from(text, 'base64');
       if (data.length > TUNNEL_ID_BYTES) this.#carry(page, data);
@@ -202,7 +221,7 @@ export class Tunnels {
     if (frame.type === 'ping') return page.socket.say({ type: 'pong' });
     const known = page.ends.get(frame.id);
     if (frame.type === 'end') return known && this.#end(known, false);
-    if (known) return page.socket.destroy();
+    if (known) return this.#drop(page);
     const hasRoom = page.ends.size < TUNNEL_COUNT_MAX;
     if (hasRoom && frame.type === 'call') return void this.#call(page, frame);
     const isBegun = hasRoom && frame.type === 'accept' && this.#accept(page, frame);
@@ -213,13 +232,13 @@ export class Tunnels {
     const { id, network, vaultToken, to, key } = frame;
     const ticket = randomUUID();
     const caller = { page, id, network, vaultToken, queuedBytes: 0, other: ticket };
-    page.ends.set(id, caller);
-    const refusal = await this.#options.refusalOf(caller);
+    addEnd(caller);
+    const refusal = await this.#options.refusalOf(caller, page.socket.holding);
     if (page.ends.get(id) !== caller) return;
     const called = this.names.pageOf(network, to);
     const count = this.#callCounts.get(called ?? '') ?? 0;
     if (refusal || called === undefined || count >= CALL_COUNT_MAX) {
-      page.ends.delete(id);
+      removeEnd(caller);
       return page.socket.say({ type: 'end', id, isBroken: true, ...(refusal && { refusal }) });
     }
     this.#calls.set(ticket, { caller, to, called, endMs: performance.now() + CALL_MS });
@@ -231,7 +250,7 @@ export class Tunnels {
     const caller = this.#takeCall(ticket);
     if (!caller) return false;
     caller.other = { ...caller, page, id, other: caller };
-    page.ends.set(id, caller.other);
+    addEnd(caller.other);
     this.#tunnelCount += 1;
     caller.page.socket.say({ type: 'accept', id: caller.id, key });
     return true;
@@ -248,10 +267,11 @@ export class Tunnels {
   }
 
   /** Ends a tunnel or a call, and tells the other end. */
-  #end({ page, id, other }: End, isBroken: boolean): void {
-    page.ends.delete(id);
+  #end(end: End, isBroken: boolean): void {
+    const { other } = end;
+    removeEnd(end);
     if (typeof other === 'string') return void this.#takeCall(other);
-    other.page.ends.delete(other.id);
+    removeEnd(other);
     this.#tunnelCount -= 1;
     other.page.socket.say({ type: 'end', id: other.id, isBroken });
   }
@@ -267,11 +287,17 @@ export class Tunnels {
     this.#budgets.set(network, budget);
     return budget;
   }
+}
 
-  #onQueued(bytes: number): void {
-    this.#queuedBytes += bytes;
-    if (bytes <= 0 || this.#queuedBytes <= TOTAL_BYTES_MAX) return;
-    const sockets = [...this.#pages.values()].map(({ socket }) => socket);
-    sockets.reduce((a, b) => (b.queuedBytes > a.queuedBytes ? b : a)).destroy();
-  }
+function addEnd(end: End): void {
+  end.page.ends.set(end.id, end);
+  end.page.state.keep(END_BYTES);
+}
+
+function removeEnd({ page, id }: End): void {
+  if (page.ends.delete(id)) page.state.keep(-END_BYTES);
+}
+
+function bytesOf(texts: readonly string[]): number {
+  return texts.reduce((bytes, text) => bytes + text.length + TEXT_COST_BYTES, 0);
 }

@@ -1,7 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BLOB_BYTES_MAX } from '../../src/runtime/vault/frames.ts';
-import { createFolder, namesIn, syncFolder, unlessMissing } from './files.ts';
+import { batchesIn, createFolder, firstNamesIn, syncFolder, unlessMissing } from './files.ts';
 import { blobUsage, NO_USAGE, sum, type Usage } from './limits.ts';
 import type { FolderLock } from './lock.ts';
 import { damaged } from './records.ts';
@@ -42,8 +42,8 @@ export class BlobFolder {
     throw damaged(`blob ${name} has ${bytes.length} bytes`);
   }
 
-  list(): Promise<string[]> {
-    return namesIn(this.#path);
+  list(after: string): Promise<string[]> {
+    return firstNamesIn(this.#path, after);
   }
 
   delete(names: readonly string[]): Promise<void> {
@@ -57,10 +57,8 @@ export class BlobFolder {
     const changedMs = (await unlessMissing(stat(this.#path)))?.ctimeMs;
     if (changedMs === undefined) return NO_USAGE;
     if (changedMs === this.#measured?.changedMs) return this.#measured.usage;
-    const files = await Promise.all(
-      (await this.list()).map(name => unlessMissing(stat(join(this.#path, name)))),
-    );
-    const usage = sum(files.map(file => (file ? blobUsage(file.size) : NO_USAGE)));
+
+    const usage = await usageOfFolder(this.#path);
     this.#measured = { changedMs, usage };
     return usage;
   }
@@ -76,4 +74,19 @@ export class BlobFolder {
       for (const name of names) if (this.#changes.get(name) === change) this.#changes.delete(name);
     }
   }
+}
+
+/** What the blobs or pieces in a folder count. */
+export async function usageOfFolder(folder: string): Promise<Usage> {
+  let total = NO_USAGE;
+  for await (const names of batchesIn(folder)) {
+    const usages = await Promise.all(names.map(name => usageOfFile(join(folder, name))));
+    total = sum([total, ...usages]);
+  }
+  return total;
+}
+
+export async function usageOfFile(path: string): Promise<Usage> {
+  const file = await unlessMissing(stat(path));
+  return file ? blobUsage(file.size) : NO_USAGE;
 }

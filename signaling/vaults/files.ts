@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
-import { mkdir, open, readdir, readFile, stat, type FileHandle } from 'node:fs/promises';
+import { mkdir, open, opendir, readdir, readFile, stat, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { BLOB_NAME_COUNT_MAX } from '../../src/runtime/vault/frames.ts';
 import type { Access } from '../../src/runtime/vault/server/stored-log.ts';
 
 /** What the name of a segment's file says. Each replacement of the log begins a generation. */
@@ -125,10 +126,39 @@ async function readTokens(path: string): Promise<string[]> {
   return /^([\da-f]{64}\n)+$/.test(text) ? text.trim().split('\n') : [DAMAGED_TOKEN];
 }
 
-/** The names of the blobs, files or pieces in a folder, sorted. */
+/** The name of a blob, a file or a piece. */
+const NAME = /^[\da-f]{32}$/;
+
+/** A folder may have 250,000 names, so the server reads this many at a time. */
+const BATCH_COUNT = 128;
+
+/** The names of the blobs, files or pieces in a folder, in batches and in any order. */
+export async function* batchesIn(folder: string): AsyncGenerator<string[]> {
+  const entries = await unlessMissing(opendir(folder, { bufferSize: BATCH_COUNT }));
+  let batch: string[] = [];
+  for await (const { name } of entries ?? []) {
+    if (NAME.test(name)) batch.push(name);
+    if (batch.length < BATCH_COUNT) continue;
+    yield batch;
+    batch = [];
+  }
+  yield batch;
+}
+
+/** The first `BLOB_NAME_COUNT_MAX` of those names that sort behind `after`, sorted. */
+export async function firstNamesIn(folder: string, after: string): Promise<string[]> {
+  let names: string[] = [];
+  for await (const batch of batchesIn(folder)) {
+    names.push(...batch.filter(name => name > after));
+    if (names.length > 2 * BLOB_NAME_COUNT_MAX) names = names.sort().slice(0, BLOB_NAME_COUNT_MAX);
+  }
+  return names.sort().slice(0, BLOB_NAME_COUNT_MAX);
+}
+
+/** All of those names, sorted. It is for the operator's commands, because its memory grows with the folder. */
 export async function namesIn(folder: string): Promise<string[]> {
   const names = (await unlessMissing(readdir(folder))) ?? [];
-  return names.filter(name => /^[\da-f]{32}$/.test(name)).sort();
+  return names.filter(name => NAME.test(name)).sort();
 }
 
 /** The ids of the vaults' folders. */

@@ -6,8 +6,17 @@ import {
   FILE_PREFIX_CHARS,
 } from '../../src/runtime/vault/frames.ts';
 import type { StoredFiles } from '../../src/runtime/vault/server/stored-log.ts';
+import { usageOfFile, usageOfFolder } from './blob-folder.ts';
 import type { Disk } from './disk-guard.ts';
-import { createFolder, namesIn, PIECES, Queue, syncFolder, unlessMissing } from './files.ts';
+import {
+  batchesIn,
+  createFolder,
+  firstNamesIn,
+  PIECES,
+  Queue,
+  syncFolder,
+  unlessMissing,
+} from './files.ts';
 import { blobUsage, checkFileRoom, NO_USAGE, sum, type Usage } from './limits.ts';
 import { noLog } from './storage.ts';
 
@@ -54,10 +63,12 @@ export class PieceFolder implements StoredFiles {
 
   async list(prefix: string, after: string): Promise<string[]> {
     const names: string[] = [];
-    for (const file of prefix ? [prefix] : await namesIn(this.#path)) {
-      if (file < after.slice(0, FILE_PREFIX_CHARS)) continue;
-      for (const own of await namesIn(join(this.#path, file))) {
-        if (file + own > after && names.push(file + own) === BLOB_NAME_COUNT_MAX) return names;
+    const afterFile = after.slice(0, FILE_PREFIX_CHARS);
+    for await (const file of prefix ? [prefix] : this.#filesFrom(afterFile)) {
+      if (file < afterFile) continue;
+      const afterOwn = file === afterFile ? after.slice(FILE_PREFIX_CHARS) : '';
+      for (const own of await firstNamesIn(join(this.#path, file), afterOwn)) {
+        if (names.push(file + own) === BLOB_NAME_COUNT_MAX) return names;
       }
     }
     return names;
@@ -69,12 +80,12 @@ export class PieceFolder implements StoredFiles {
     return this.#change(async () => {
       this.#changedMs = null;
       for (const path of paths) {
-        const { bytes, cost } = await usageOf(path);
+        const { bytes, cost } = await usageOfFile(path);
         await unlessMissing(lock.remove(path));
         this.#add({ bytes: -bytes, cost: -cost });
       }
       for (const folder of new Set(paths.map(path => dirname(path)))) {
-        const isEmpty = (await namesIn(folder)).length === 0;
+        const isEmpty = (await firstNamesIn(folder, '')).length === 0;
         await unlessMissing(isEmpty ? lock.remove(folder) : syncFolder(folder));
       }
       await unlessMissing(syncFolder(this.#path));
@@ -110,11 +121,21 @@ export class PieceFolder implements StoredFiles {
     });
   }
 
+  /** The files' names in order, beginning with `first`. That file need not exist. */
+  async *#filesFrom(first: string): AsyncGenerator<string> {
+    if (first !== '') yield first;
+
+    let files = [first];
+    do {
+      files = await firstNamesIn(this.#path, files.at(-1) ?? '');
+      yield* files;
+    } while (files.length === BLOB_NAME_COUNT_MAX);
+  }
+
   async #sum(): Promise<Usage> {
     let total = NO_USAGE;
-    for (const file of await namesIn(this.#path)) {
-      const paths = (await namesIn(join(this.#path, file))).map(own => this.#pathOf(file + own));
-      total = sum([total, ...(await Promise.all(paths.map(usageOf)))]);
+    for await (const files of batchesIn(this.#path)) {
+      for (const file of files) total = sum([total, await usageOfFolder(join(this.#path, file))]);
     }
     return total;
   }
@@ -130,8 +151,3 @@ export class PieceFolder implements StoredFiles {
 }
 
 const isWhole = (size = 0): boolean => size > 0 && size <= FILE_PIECE_BYTES_MAX;
-
-async function usageOf(path: string): Promise<Usage> {
-  const file = await unlessMissing(stat(path));
-  return file ? blobUsage(file.size) : NO_USAGE;
-}

@@ -9,6 +9,12 @@ import { Segment } from './segment.ts';
 /** Each record of an answer is an object in memory, so an answer of tiny records ends before `READ_BYTES`. */
 const READ_COUNT_MAX = 8_192;
 
+/**
+ * Each segment stays in memory. A runner begins one with each compaction, and then trims the earlier ones. Beyond this
+ * number the last segment grows instead, so a trim keeps its records until the next compaction.
+ */
+export const SEGMENT_COUNT_MAX = 32;
+
 /** An answer counts towards the limit of memory only when it is sent, so all vaults prepare one at a time. */
 const readQueue = new Queue();
 
@@ -89,7 +95,8 @@ export class Segments {
 
   async append(record: Uint8Array, { beginsSegment, isDurable }: AppendOptions): Promise<void> {
     const tail = this.#segments.at(-1);
-    if (tail && !beginsSegment) return tail.append(record, isDurable);
+    const isNew = beginsSegment && this.#segments.length < SEGMENT_COUNT_MAX;
+    if (tail && !isNew) return tail.append(record, isDurable);
     await this.sync();
     const name = { ...(tail?.name ?? this.#start), first: this.last + 1 };
     const segment = new Segment(this.#folder, name, this.#lock);

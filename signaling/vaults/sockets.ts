@@ -11,12 +11,16 @@ import {
   type ServerFrame,
   type TabFrame,
 } from '../../src/runtime/vault/frames.ts';
+import { partialBytesOf } from '../../src/runtime/vault/server/piece-parts.ts';
 import type {
   Attendee,
   Creations,
   VaultServer,
 } from '../../src/runtime/vault/server/vault-server.ts';
+import { Budget } from '../budget.ts';
+import { COUNTED, CountedSocket, ownCopy } from '../counted-socket.ts';
 import type { Incidents } from '../metrics.ts';
+import type { Turns } from '../turns.ts';
 import type { Vaults } from './vaults.ts';
 
 const HELLO_MS = 5_000;
@@ -29,16 +33,20 @@ const FINISH_MS = 3_000;
 /** A runner's requests of an earlier term may still be under way, so the server allows more than a runner sends. */
 const PENDING_COUNT_MAX = 4 * REQUEST_COUNT_MAX;
 
-/** The frames in memory for one connection. The answers to `REQUEST_COUNT_MAX` reads fit. */
+/** A tab renews once a second. After a stalled line, the renewals of a minute arrive at once. */
+const RENEWALS = { burst: 1_000, perSecond: 100 };
+
+/** What is held for one connection. The answers to `REQUEST_COUNT_MAX` reads fit. */
 const CONNECTION_BYTES_MAX = 6 * 2 ** 20;
-/** Above this sum for all connections, those with requests under way are not read. */
-const PAUSE_BYTES = 4 * 2 ** 20;
-/** Above this sum, the connection that holds the most is closed. */
-const TOTAL_BYTES_MAX = 32 * 2 ** 20;
-/** Even a tiny frame takes some objects, so each counts this much more. */
-const FRAME_COST_BYTES = 1_024;
-/** The longest header of a websocket frame. */
-const ENVELOPE_BYTES = 14;
+
+/** A connection is not read while its own requests under way, and those of all connections, exceed these sizes. */
+const PAUSE_BYTES = { own: 64 * 1024, all: 4 * 2 ** 20 };
+
+/** Even a tiny request takes some objects, so each counts this much more. */
+const REQUEST_COST_BYTES = 2_048;
+
+/** The same for each name in a request. */
+const NAME_COST_BYTES = 96;
 
 type Options = {
   readonly vaults: Vaults | null;
@@ -46,20 +54,22 @@ type Options = {
   readonly incidents: Incidents;
 };
 
-type Shared = Options & { readonly connections: Set<Connection>; heldBytes: number };
+/** `pendingBytes` is the size of all frames that wait or are being carried out. */
+type Shared = Options & { readonly connections: Set<Connection>; pendingBytes: number };
+
+type Admitted = { readonly server: VaultServer; readonly tab: Attendee; readonly turns: Turns };
 
 /** The websockets of the vaults, with their limits of time and memory. */
 export class VaultSockets {
   readonly #shared: Shared;
   readonly #server = new WebSocketServer({
-    noServer: true,
+    ...COUNTED,
     clientTracking: false,
     maxPayload: REQUEST_BYTES_MAX,
-    autoPong: false, // Its unread pongs would bypass the limit of memory.
   });
 
   constructor(options: Options) {
-    this.#shared = { ...options, connections: new Set(), heldBytes: 0 };
+    this.#shared = { ...options, connections: new Set(), pendingBytes: 0 };
   }
 
   upgrade(request: IncomingMessage, stream: Duplex, head: Buffer, creations?: Creations): void {
@@ -97,31 +107,32 @@ class Connection {
   /** Null before the hello. */
   network: string | null = null;
   readonly #socket: WebSocket;
+  readonly #counted: CountedSocket;
+  readonly #renewals = new Budget(RENEWALS, performance.now());
   readonly #shared: Shared;
   readonly #creations: Creations | undefined;
   /** Null before the hello. Later frames wait for it, in order. */
-  #admitted: Promise<{ readonly server: VaultServer; readonly tab: Attendee }> | null = null;
+  #admitted: Promise<Admitted> | null = null;
   #leave = (): void => {};
   #isEnded = false;
   #isFinishing = false;
   #deadlineMs = performance.now() + HELLO_MS;
   #pendingCount = 0;
-  /** The size of the frames that are partly received, being carried out, or not yet sent. */
-  #heldBytes = 0;
-  #partialBytes = 0;
+  #pendingBytes = 0;
+  /** The size of the piece that is arriving in parts. */
+  #pieceBytes = 0;
 
   constructor(socket: WebSocket, stream: Duplex, shared: Shared, creations?: Creations) {
     this.#creations = creations;
     this.#socket = socket;
     this.#shared = shared;
-    stream.prependListener('data', ({ length }: Buffer) => {
+    this.#counted = new CountedSocket(socket, stream);
+    this.#counted.holding.bytesMax = CONNECTION_BYTES_MAX;
+    stream.prependListener('data', () => {
       // On a slow line a blob takes long, so each part of it is a sign of life.
       if (this.#admitted && !this.#isEnded) this.#deadlineMs = performance.now() + SILENCE_MS;
-      this.#holdPartial(length);
     });
     socket.on('message', (data: Buffer) => this.#onMessage(data));
-    socket.on('ping', data => this.#onPing(data));
-    socket.on('pong', data => this.#onWhole(data));
     // For an oversized or invalid frame, `ws` has already sent the reason as a close code.
     socket.on('error', () => this.#end());
     socket.on('close', () => this.destroy());
@@ -151,8 +162,8 @@ class Connection {
   }
 
   destroy(): void {
-    if (this.#shared.connections.delete(this)) this.#shared.heldBytes -= this.#heldBytes;
-    this.#socket.terminate();
+    if (this.#shared.connections.delete(this)) this.#shared.pendingBytes -= this.#pendingBytes;
+    this.#counted.terminate();
     this.#end();
   }
 
@@ -168,28 +179,22 @@ class Connection {
     this.#leave();
   }
 
-  #onWhole(frame: Buffer): void {
-    this.#holdPartial(-Math.min(this.#partialBytes, frame.length + ENVELOPE_BYTES));
-  }
-
-  #onPing(data: Buffer): void {
-    this.#onWhole(data);
-    const bytes = data.length + FRAME_COST_BYTES;
-    // A copy, because a waiting pong would keep all that was read with its ping in memory.
-    this.#socket.pong(new Uint8Array(data), false, () => this.#hold(-bytes));
-    this.#hold(bytes);
-  }
-
   #onMessage(data: Buffer): void {
-    this.#onWhole(data);
-    if (this.#isEnded || this.#isFinishing) return;
+    if (this.#isEnded || this.#isFinishing || this.#counted.holding.isEnded) return;
     this.#deadlineMs = performance.now() + SILENCE_MS;
-    const frame = parseTabFrame(data);
+
+    // The bytes in a frame are views of the message.
+    const frame = parseTabFrame(ownCopy(data));
     if (!frame) {
       return this.refuse('malformed', 'the frame is malformed, or its record is too large');
     }
-    if (frame.type === 'hello' && !this.#admitted) return this.#onHello(frame);
-    this.#receive(frame, data.length + FRAME_COST_BYTES).catch(error => this.#fail(error));
+    if (frame.type === 'hello' && !this.#admitted) {
+      return this.#onHello({ ...frame, token: ownCopy(frame.token) });
+    }
+
+    const nameCount = 'names' in frame ? frame.names.length : 0;
+    const bytes = data.length + REQUEST_COST_BYTES + nameCount * NAME_COST_BYTES;
+    this.#receive(frame, bytes).catch(error => this.#fail(error));
   }
 
   #onHello(hello: Hello): void {
@@ -207,13 +212,23 @@ class Connection {
       send: frame => this.#send(frame),
       close: () => this.#close(),
     };
+    const turns = hello.isTransfer ? vaults.transferTurns : vaults.turns;
     const left = new Promise<void>(resolve => (this.#leave = resolve));
+
     this.#admitted = new Promise(admit => {
-      const attend = (server: VaultServer): Promise<void> => {
-        admit({ server, tab });
-        return left;
+      // The turn ends when the tab is admitted or refused. The visit lasts until the tab leaves.
+      const enter = (endTurn: () => void): void => {
+        const attend = (server: VaultServer): Promise<void> => {
+          admit({ server, tab, turns });
+          endTurn();
+          return left;
+        };
+        void vaults
+          .visit(hello, tab, attend)
+          .catch(error => this.#fail(error))
+          .finally(endTurn);
       };
-      vaults.visit(hello, tab, attend).catch(error => this.#fail(error));
+      void turns.run(this.#counted.holding, () => new Promise<void>(enter), hello.network);
     });
   }
 
@@ -221,21 +236,41 @@ class Connection {
     if (!this.#admitted || frame.type === 'hello') {
       return this.refuse('malformed', 'the first frame, and no other, must be a hello');
     }
-    // After a stalled line many renewals arrive at once, so only requests are counted.
-    const count = 'id' in frame ? 1 : 0;
-    this.#pendingCount += count;
+
+    const isRequest = 'id' in frame;
+    if (isRequest) this.#pendingCount += 1;
     if (this.#pendingCount > PENDING_COUNT_MAX) {
       return this.refuse('malformed', 'too many requests are under way');
     }
-    this.#hold(bytes);
-    if (count > 0 && this.#shared.heldBytes > PAUSE_BYTES) this.#socket.pause();
-    const { server, tab } = await this.#admitted;
-    if (!this.#isEnded) await server.receive(tab, frame);
-    this.#hold(-bytes);
-    this.#pendingCount -= count;
+    // Each renewal or claim may cause a frame to every tab of the vault.
+    if (!isRequest && !this.#renewals.take(1, performance.now())) {
+      return this.refuse('failed', 'the tab has sent too many renewals');
+    }
+
+    this.#countPending(bytes);
+    const isBusy = this.#shared.pendingBytes > PAUSE_BYTES.all;
+    if (isRequest && isBusy && this.#pendingBytes > PAUSE_BYTES.own) this.#counted.pause();
+
+    // A renewal needs no storage. It must not wait, or a busy server would replace its runners.
+    const admitted = await this.#admitted;
+    const carryOut = (): Promise<void> => this.#carryOut(admitted, frame);
+    if (isRequest) await admitted.turns.run(this.#counted.holding, carryOut, this.network ?? '');
+    else await carryOut();
+
+    this.#countPending(-bytes);
+    if (isRequest) this.#pendingCount -= 1;
     if (this.#pendingCount > 0) return;
-    this.#socket.resume();
+    this.#counted.resume();
     if (this.#isFinishing) this.#socket.close();
+  }
+
+  async #carryOut({ server, tab }: Admitted, frame: TabFrame): Promise<void> {
+    if (this.#isEnded) return;
+    await server.receive(tab, frame);
+
+    const addedBytes = partialBytesOf(tab) - this.#pieceBytes;
+    this.#pieceBytes += addedBytes;
+    this.#counted.holding.hold(addedBytes);
   }
 
   #send(frame: ServerFrame): void {
@@ -244,11 +279,7 @@ class Connection {
     if (frame.type === 'refused' && frame.code !== 'superseded') {
       this.#shared.incidents.refusal(`vault-${frame.code.replace('vault-', '')}`, frame.message);
     }
-    const data = encode(frame);
-    const bytes = data.length + FRAME_COST_BYTES;
-    // A failed write also closes the socket.
-    this.#socket.send(data, () => this.#hold(-bytes));
-    this.#hold(bytes);
+    this.#counted.send(encode(frame));
   }
 
   #fail(error: unknown): void {
@@ -257,18 +288,10 @@ class Connection {
     this.refuse('failed', 'internal server error');
   }
 
-  #holdPartial(bytes: number): void {
-    this.#partialBytes += bytes;
-    this.#hold(bytes);
-  }
-
-  #hold(bytes: number): void {
-    const shared = this.#shared;
-    if (!shared.connections.has(this)) return;
-    this.#heldBytes += bytes;
-    shared.heldBytes += bytes;
-    if (this.#heldBytes > CONNECTION_BYTES_MAX) this.destroy();
-    if (shared.heldBytes <= TOTAL_BYTES_MAX) return;
-    [...shared.connections].reduce((a, b) => (b.#heldBytes > a.#heldBytes ? b : a)).destroy();
+  #countPending(bytes: number): void {
+    if (!this.#shared.connections.has(this)) return;
+    this.#pendingBytes += bytes;
+    this.#shared.pendingBytes += bytes;
+    this.#counted.holding.hold(bytes);
   }
 }

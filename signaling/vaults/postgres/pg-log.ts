@@ -173,8 +173,8 @@ export class PgLog implements VaultLog {
     return this.#vault.getBlob(null, name);
   }
 
-  listBlobs(): Promise<string[]> {
-    return this.#vault.listBlobs(null);
+  listBlobs(after = ''): Promise<string[]> {
+    return this.#vault.listBlobs(null, after);
   }
 
   deleteBlobs(names: readonly string[]): Promise<void> {
@@ -213,7 +213,7 @@ export class PgLog implements VaultLog {
         trim: first => run(() => this.#trim(span, first)),
         putBlob: (name, bytes) => this.#putBlob(span.id, name, bytes),
         getBlob: name => this.#vault.getBlob(span.id, name),
-        listBlobs: () => this.#vault.listBlobs(span.id),
+        listBlobs: (after = '') => this.#vault.listBlobs(span.id, after),
         deleteBlobs: names => run(() => this.#deleteBlobs(span, names)),
       };
     });

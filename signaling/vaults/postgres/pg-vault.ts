@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
+import { BLOB_NAME_COUNT_MAX, VaultRefusal } from '../../../src/runtime/vault/frames.ts';
 import {
   excerptOf,
   type Access,
@@ -82,9 +82,12 @@ export class PgVault {
     return row?.bytes ?? null;
   }
 
-  async listBlobs(generation: string | null): Promise<string[]> {
-    const sql = `select name from ${BLOBS}`;
-    const rows = await this.database.query<{ name: string }>(sql, this.id, generation);
+  async listBlobs(generation: string | null, after: string): Promise<string[]> {
+    const sql = `select name from ${BLOBS} and name > $3 collate "C" order by name collate "C" limit $4`;
+    // PostgreSQL refuses a zero byte in a text. What follows it does not matter, because names have none.
+    const [start] = after.split('\0');
+    const values = [this.id, generation, start, BLOB_NAME_COUNT_MAX];
+    const rows = await this.database.query<{ name: string }>(sql, ...values);
     return rows.map(row => row.name);
   }
 

@@ -21,6 +21,12 @@ export const BEACON_BYTES_MAX = 64 * 1024;
 /** Maximum number of peers under whose ids one page listens. */
 export const NAME_COUNT_MAX = 128;
 
+/** The most values in a text frame. That leaves room for the fields of later releases. */
+export const FRAME_VALUE_COUNT_MAX = 256;
+
+/** The same for a beacon. A sealed frame takes more than 16 characters in it. */
+export const BEACON_VALUE_COUNT_MAX = BEACON_BYTES_MAX / 16;
+
 const text = (charsMax: number) => v.pipe(v.string(), v.minLength(1), v.maxLength(charsMax));
 const id = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(2 ** 32 - 1));
 const network = text(128);
@@ -85,23 +91,47 @@ export function nameOf(kind: 'page' | 'peer', its: string): string {
 
 /** Parses a text frame of a page; null for anything else. */
 export function parsePageFrame(json: string): PageFrame | null {
-  return parse(pageFrame, json);
+  return parseJson(pageFrame, json, FRAME_VALUE_COUNT_MAX);
 }
 
 /** Parses a text frame of the server; null for anything else. */
 export function parseServerFrame(json: string): ServerFrame | null {
-  return parse(serverFrame, json);
+  return parseJson(serverFrame, json, FRAME_VALUE_COUNT_MAX);
 }
 
 /** Parses the body of a page's beacon; null for anything else. */
 export function parseLastFrames(json: string): LastFrames | null {
-  return parse(lastFrames, json);
+  return parseJson(lastFrames, json, BEACON_VALUE_COUNT_MAX);
 }
 
-function parse<Frame>(schema: v.GenericSchema<Frame>, json: string): Frame | null {
+/** Parses JSON of at most this many values; null for anything else. It stops at the first issue, and never throws. */
+export function parseJson<Frame>(
+  schema: v.GenericSchema<unknown, Frame>,
+  json: string,
+  valueCountMax: number,
+): Frame | null {
+  if (!hasAtMostValues(json, valueCountMax)) return null;
+
+  let value: unknown;
   try {
-    return v.parse(schema, JSON.parse(json));
+    value = JSON.parse(json);
   } catch {
-    return null; // Not JSON, or not such a frame.
+    return null; // Not JSON.
   }
+
+  const result = v.safeParse(schema, value, { abortEarly: true });
+  return result.success ? result.output : null;
+}
+
+/** Two characters can become an object, so values are counted before they are parsed. Each follows a bracket or a comma. */
+function hasAtMostValues(json: string, countMax: number): boolean {
+  let count = 1;
+  let isInString = false;
+  for (let at = 0; at < json.length && count <= countMax; at++) {
+    const char = json[at];
+    if (char === '"') isInString = !isInString;
+    else if (char === '\\') at += 1;
+    else if (!isInString && (char === ',' || char === '[' || char === '{')) count += 1;
+  }
+  return count <= countMax;
 }

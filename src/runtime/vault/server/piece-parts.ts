@@ -24,6 +24,11 @@ export function joinParts(connection: object, request: Put): Put | null {
   return { ...request, bytes: piece.bytes };
 }
 
+/** The memory of the piece that is arriving on this connection. Its first part reserves all of it. */
+export function partialBytesOf(connection: object): number {
+  return partials.get(connection)?.bytes.length ?? 0;
+}
+
 /** The requested part of a piece; null behind its end. */
 export function partOf(
   piece: Uint8Array | null,

@@ -22,8 +22,8 @@ export interface Generation {
   putBlob(name: string, bytes: Uint8Array): Promise<void>;
   /** Null if there is no such blob. */
   getBlob(name: string): Promise<Uint8Array | null>;
-  /** The names of all blobs, in any order. */
-  listBlobs(): Promise<string[]>;
+  /** Names of blobs, in any order. They include the first `BLOB_NAME_COUNT_MAX` that sort behind `after`. */
+  listBlobs(after?: string): Promise<string[]>;
   /** Ignores the names of blobs that do not exist. */
   deleteBlobs(names: readonly string[]): Promise<void>;
 }

@@ -1,0 +1,171 @@
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { addressOf } from './addresses.ts';
+import { PART_COST_BYTES } from './counted-socket.ts';
+import { CONNECTION_BYTES, type Holding, type Holdings } from './holdings.ts';
+
+/** Closes connections that a client holds open without finishing its request. */
+const REQUEST_TIMEOUT_MS = 10_000;
+
+/** How often requests that take too long are looked for. */
+const CHECK_MS = 1_000;
+
+/** Closes a connection on which nothing moves. Behind a proxy, the system's buffers hide a slow reader for minutes. */
+const STALL_MS = 300_000;
+
+/** A browser and its proxies send about thirty headers. Each takes some objects, however short it is. */
+const HEADER_COUNT_MAX = 128;
+
+/** The requests that one connection may have sent ahead. Browsers send none. */
+const REQUEST_COUNT_MAX = 32;
+
+/** The objects of a request and its response, and an answer in JSON. */
+const REQUEST_BYTES = 6 * 1024;
+
+/** What a stream buffers in each direction. Node's default is four times as much from version 22 on. */
+export const STREAM_BYTES = 16 * 1024;
+
+type Options = {
+  readonly holdings: Holdings;
+  readonly trustsProxy: boolean;
+  /** Called for one request of a connection at a time. */
+  readonly onRequest: RequestListener;
+  readonly onUpgrade: (request: IncomingMessage, stream: Duplex, head: Buffer) => void;
+};
+
+/** An HTTP server for `countConnections`. */
+export function createHttpServer(): Server {
+  const server = createServer({
+    connectionsCheckingInterval: CHECK_MS,
+    requestTimeout: REQUEST_TIMEOUT_MS,
+    headersTimeout: REQUEST_TIMEOUT_MS,
+    highWaterMark: STREAM_BYTES,
+    requireHostHeader: false, // Node's own refusals would not be counted.
+  });
+  server.maxHeadersCount = HEADER_COUNT_MAX;
+  server.timeout = STALL_MS;
+  return server;
+}
+
+/** Gives each connection of the server a holding, and counts its requests in it until it becomes a websocket. */
+export function countConnections(server: Server, options: Options): void {
+  const connections = new WeakMap<Duplex, HttpConnection>();
+  server.on('connection', socket => connections.set(socket, new HttpConnection(socket, options)));
+
+  server.on('request', (request, response) => {
+    connections.get(request.socket)?.receive(request, response, refusalOf(request));
+  });
+  server.on('checkExpectation', (request, response) => {
+    connections.get(request.socket)?.receive(request, response, 417);
+  });
+
+  server.on('upgrade', (request, stream, head) => {
+    const connection = connections.get(stream);
+    connections.delete(stream);
+    if (connection?.upgrade(request)) options.onUpgrade(request, stream, head);
+  });
+}
+
+/** The status with which a request is refused before any route sees it; null if it is not. */
+function refusalOf({ rawHeaders, httpVersion, headers }: IncomingMessage): number | null {
+  // Node ignores further headers, among which may be the one with the visitor's address.
+  if (rawHeaders.length >= 2 * HEADER_COUNT_MAX) return 431;
+  return httpVersion === '1.1' && headers.host === undefined ? 400 : null;
+}
+
+class HttpConnection {
+  readonly #socket: Socket;
+  readonly #holding: Holding;
+  readonly #options: Options;
+  #requestCount = 0;
+  /** The cost of all reads from the one that completed the last request's head: its body, and a part of the next head. */
+  #readBytes = 0;
+  #lastReadBytes = 0;
+
+  constructor(socket: Socket, options: Options) {
+    this.#socket = socket;
+    this.#options = options;
+    const address = addressOf({ headers: {}, socket }, false);
+    // With a trusted proxy, only a request tells the visitor's address.
+    this.#holding = options.holdings.connect(socket, options.trustsProxy ? null : address);
+    this.#holding.hold(CONNECTION_BYTES);
+    socket.prependListener('data', this.#onData);
+  }
+
+  receive(request: IncomingMessage, response: ServerResponse, refusal: number | null): void {
+    const holding = this.#holding;
+    const isAhead = response.socket === null;
+    // A body in chunks of one byte takes an object for each, for as long as it waits.
+    const hasWaitingChunks = isAhead && 'transfer-encoding' in request.headers;
+    this.#requestCount += 1;
+    if (this.#requestCount > REQUEST_COUNT_MAX || hasWaitingChunks) holding.drop();
+    if (holding.isEnded) return stopParsing(this.#socket);
+
+    // The earlier reads belong to this request, or to the bodies of requests that end before it.
+    const earlierBytes = this.#readBytes - this.#lastReadBytes;
+    this.#readBytes = this.#lastReadBytes;
+    const bytes = REQUEST_BYTES + headBytesOf(request);
+    holding.address = addressOf(request, this.#options.trustsProxy);
+    holding.hold(bytes);
+    response.once('close', () => {
+      this.#requestCount -= 1;
+      holding.hold(-bytes - earlierBytes);
+      holding.renew();
+    });
+
+    if (request.method !== 'POST') request.resume(); // No route reads that body.
+    const answer = (): void => {
+      if (holding.isEnded) return;
+      if (refusal === null) this.#options.onRequest(request, response);
+      else response.writeHead(refusal, { connection: 'close' }).end();
+    };
+    // A response without the socket never learns that the connection has ended, so it must hold nothing else.
+    // Node is still handing the socket over when it fires the event.
+    if (isAhead) response.once('socket', () => process.nextTick(answer));
+    else answer();
+  }
+
+  /** Stops counting, because the websocket counts from now on. False if the connection is dropped instead. */
+  upgrade(request: IncomingMessage): boolean {
+    const holding = this.#holding;
+    // Answers that are still under way would be written into the websocket, and would never end.
+    if (this.#requestCount > 0 || refusalOf(request) === 431) holding.drop();
+    if (holding.isEnded) return false;
+
+    this.#socket.off('data', this.#onData);
+    holding.address = addressOf(request, this.#options.trustsProxy);
+    holding.hold(-CONNECTION_BYTES - this.#readBytes);
+    // An id or an address is a part of a longer text, which it keeps in memory.
+    const forwarded = request.headers['x-forwarded-for'] ?? '';
+    holding.keep(2 * (request.url?.length ?? 0) + forwarded.length);
+    return !holding.isEnded;
+  }
+
+  readonly #onData = ({ length }: Buffer): void => {
+    // The parser copies what it keeps.
+    this.#lastReadBytes = 2 * length + PART_COST_BYTES;
+    this.#readBytes += this.#lastReadBytes;
+    this.#holding.hold(this.#lastReadBytes);
+  };
+}
+
+function headBytesOf({ url = '', rawHeaders }: IncomingMessage): number {
+  const textCostBytes = 48;
+  return rawHeaders.reduce((sum, text) => sum + text.length + textCostBytes, url.length);
+}
+
+/**
+ * Node parses the whole of a read, also on a destroyed socket, and keeps the requests until the event loop has turned. One
+ * read may have 3,000 requests, which take 8 MB. Only this internal callback can stop it: 2 means that no HTTP follows.
+ */
+function stopParsing(socket: Socket): void {
+  const { parser } = socket as { parser?: { onIncoming: () => number } | null };
+  if (parser) parser.onIncoming = () => 2;
+}
