@@ -15,6 +15,9 @@ const TURNS = { countMax: 8, visitorCountMax: 4 };
 /** How often a download in its turn checks whether it waits for its reader. */
 const CHECK_MS = 5;
 
+/** A large file for a fast reader gives its turn up after this many checks. */
+const CHECK_COUNT_MAX = 100;
+
 /**
  * Bounds the answers of the site. A few are produced at a time, and the others wait. An answer that waits for its reader
  * gives its turn up, and then only counts in its connection's holding. So slow readers delay no other visitor.
@@ -30,13 +33,13 @@ export class Downloads {
       if (holding.isEnded) return;
       count(response, holding);
       answer();
-      await untilSentOrStalled(response, holding);
+      await untilTurnEnds(response);
     });
   }
 
   /** Reserves a compressor until the answer has ended. False if none is free. */
   takeCompressor(response: ServerResponse): boolean {
-    if (this.#compressorCount >= COMPRESSOR_COUNT_MAX || response.closed) return false;
+    if (this.#compressorCount >= COMPRESSOR_COUNT_MAX || response.destroyed) return false;
     this.#compressorCount += 1;
     response.once('close', () => (this.#compressorCount -= 1));
     return true;
@@ -52,15 +55,19 @@ function count(response: ServerResponse, holding: Holding): void {
   });
 }
 
-function untilSentOrStalled(response: ServerResponse, holding: Holding): Promise<void> {
+function untilTurnEnds(response: ServerResponse): Promise<void> {
   return new Promise(resolve => {
     const end = (): void => {
       clearInterval(timer);
       resolve();
     };
-    // Bytes stay in the socket only if the system's buffer is full.
+
+    let checkCount = 0;
     const timer = setInterval(() => {
-      if (holding.isEnded || response.req.socket.writableLength > 0) end();
+      checkCount += 1;
+      // Bytes stay in the socket only if the system's buffer is full.
+      const isStalled = response.req.socket.writableLength > 0;
+      if (isStalled || checkCount === CHECK_COUNT_MAX) end();
     }, CHECK_MS);
     response.once('close', end);
   });

@@ -1,10 +1,18 @@
 import type { Duplex } from 'node:stream';
 
-/** What the server holds for all connections together. */
-export const TOTAL_BYTES_MAX = 64 * 2 ** 20;
+/**
+ * What the server holds for connections. `transit` is the memory of frames, requests and downloads, which should pass.
+ * `state` is the memory of what is meant to stay, such as open tunnels. `files` counts connections and downloaded files.
+ */
+export type Kind = 'transit' | 'state' | 'files';
 
-/** What it holds for one connection. Each kind of websocket may set a lower limit. */
-const CONNECTION_BYTES_MAX = 16 * 2 ** 20;
+export type Amounts = Record<Kind, number>;
+
+/** The memory that the server holds for all connections together. */
+export const TOTAL_BYTES = { transit: 64 * 2 ** 20, state: 24 * 2 ** 20 };
+
+/** What it holds in transit for one connection. Each kind of websocket may set a lower limit. */
+const TRANSIT_BYTES_MAX = 16 * 2 ** 20;
 
 /** About what an idle connection takes. */
 export const CONNECTION_BYTES = 8 * 1024;
@@ -15,15 +23,6 @@ const RELIEVED_RATIO = 15 / 16;
 /** Data in transit weighs once more for each such time that it has stayed, up to `STAY_MS_MAX`. */
 const STAY_STEP_MS = 100;
 const STAY_MS_MAX = 10_000;
-
-export type Total = 'memory' | 'open-files';
-
-type Options = {
-  readonly bytesMax: number;
-  readonly fileCountMax: number;
-  /** A connection is dropped, because this total is exceeded. */
-  readonly onDrop: (total: Total) => void;
-};
 
 const holdingOfStream = new WeakMap<Duplex, Holding>();
 
@@ -37,24 +36,24 @@ export function holdingOf(stream: Duplex): Holding {
 /**
  * Counts the memory and the open files that the server holds for its connections, on all routes.
  *
- * Invariant: neither sum stays above its total. Past a total, the greediest connection of the greediest visitor is dropped
+ * Invariant: no sum stays above its total. Past a total, the greediest connection of the greediest visitor is dropped
  * first. A **visitor** is an address, or a single connection whose address is not known.
  */
 export class Holdings {
-  /** The server lowers it if the system allows fewer open files. */
-  fileCountMax: number;
-  readonly #options: Options;
+  /** A changed total counts from the next addition on. */
+  readonly totals: Amounts;
+  readonly #sums: Amounts = { transit: 0, state: 0, files: 0 };
   readonly #all = new Set<Holding>();
-  #bytes = 0;
-  #fileCount = 0;
+  readonly #onDrop: (kind: Kind) => void;
 
-  constructor(options: Options) {
-    this.#options = options;
-    this.fileCountMax = options.fileCountMax;
+  /** `onDrop` is called for each connection that is dropped because this total is exceeded. */
+  constructor(totals: Amounts, onDrop: (kind: Kind) => void) {
+    this.totals = totals;
+    this.#onDrop = onDrop;
   }
 
-  get status(): { readonly heldBytes: number; readonly openFiles: number } {
-    return { heldBytes: this.#bytes, openFiles: this.#fileCount };
+  get sums(): Readonly<Amounts> {
+    return this.#sums;
   }
 
   /** Counts a connection as an open file until it closes. */
@@ -68,44 +67,33 @@ export class Holdings {
 
   /** A holding that counts until its `end`. `close` must free all that it has counted. */
   add(address: string | null, close: () => void): Holding {
-    const holding = new Holding(close, (bytes, fileCount) => this.#onChange(bytes, fileCount));
+    const holding = new Holding(close, this.#onChange);
     holding.address = address;
     this.#all.add(holding);
     holding.onEnd(() => this.#all.delete(holding));
     return holding;
   }
 
-  #onChange(bytes: number, fileCount: number): void {
-    this.#bytes += bytes;
-    this.#fileCount += fileCount;
+  readonly #onChange = (kind: Kind, amount: number): void => {
+    this.#sums[kind] += amount;
+    if (amount <= 0 || this.#sums[kind] <= this.totals[kind]) return;
 
-    const { bytesMax } = this.#options;
-    if (bytes > 0 && this.#bytes > bytesMax) {
-      const holders = [...this.#all].filter(holding => holding.bytes > 0);
-      this.#relieve('memory', holders, () => this.#bytes / bytesMax);
-    }
-    if (fileCount > 0 && this.#fileCount > this.fileCountMax) {
-      const holders = [...this.#all].filter(holding => holding.fileCount > 0);
-      this.#relieve('open-files', holders, () => this.#fileCount / this.fileCountMax);
-    }
-  }
-
-  #relieve(total: Total, holders: readonly Holding[], usedRatio: () => number): void {
-    for (const holding of greediestFirst(holders)) {
-      if (usedRatio() <= RELIEVED_RATIO) return;
+    const holders = [...this.#all].filter(holding => holding.amounts[kind] > 0);
+    for (const holding of greediestFirst(holders, kind)) {
+      if (this.#sums[kind] <= this.totals[kind] * RELIEVED_RATIO) return;
       holding.drop();
-      this.#options.onDrop(total);
+      this.#onDrop(kind);
     }
-  }
+  };
 }
 
 /**
  * The order of dropping. A connection ranks by what its visitor still weighs when its turn comes: its own weight, and the
  * weights of the visitor's lighter connections. So a visitor gains nothing by spreading its data over many connections.
  */
-function greediestFirst(holdings: readonly Holding[]): Holding[] {
+function greediestFirst(holdings: readonly Holding[], kind: Kind): Holding[] {
   const nowMs = performance.now();
-  const ranked = holdings.map(holding => ({ holding, weight: holding.weightAt(nowMs) }));
+  const ranked = holdings.map(holding => ({ holding, weight: holding.weightOf(kind, nowMs) }));
   ranked.sort((a, b) => a.weight - b.weight);
 
   const weightOfAddress = new Map<string, number>();
@@ -123,66 +111,59 @@ function greediestFirst(holdings: readonly Holding[]): Holding[] {
 export class Holding {
   /** Null while the visitor's address is not known. */
   address: string | null = null;
-  /** Above this, the connection is dropped. */
-  bytesMax = CONNECTION_BYTES_MAX;
+  /** With more than this in transit, the connection is dropped. */
+  transitBytesMax = TRANSIT_BYTES_MAX;
+  readonly #amounts: Amounts = { transit: 0, state: 0, files: 0 };
   readonly #close: () => void;
-  readonly #onChange: (bytes: number, fileCount: number) => void;
+  readonly #onChange: (kind: Kind, amount: number) => void;
   readonly #endListeners: (() => void)[] = [];
-  #transitBytes = 0;
-  #keptBytes = 0;
-  #fileCount = 0;
   /** Since when the connection has had data in transit without a break. */
   #transitSinceMs = 0;
   #isEnded = false;
 
-  constructor(close: () => void, onChange: (bytes: number, fileCount: number) => void) {
+  constructor(close: () => void, onChange: (kind: Kind, amount: number) => void) {
     this.#close = close;
     this.#onChange = onChange;
   }
 
-  get bytes(): number {
-    return this.#transitBytes + this.#keptBytes;
-  }
-
-  get fileCount(): number {
-    return this.#fileCount;
+  get amounts(): Readonly<Amounts> {
+    return this.#amounts;
   }
 
   get isEnded(): boolean {
     return this.#isEnded;
   }
 
-  /** Counts data in transit, such as a frame or a request. */
+  /** Counts data in transit. */
   hold(bytes: number): void {
-    if (this.#isEnded) return;
-    if (this.#transitBytes === 0) this.#transitSinceMs = performance.now();
-    this.#transitBytes += bytes;
-    this.#count(bytes);
+    if (this.#amounts.transit === 0) this.restartStay();
+    this.#count('transit', bytes);
+    if (this.#amounts.transit > this.transitBytesMax) this.drop();
   }
 
-  /** Counts state that is meant to stay, such as an open tunnel. */
+  /** Counts state. */
   keep(bytes: number): void {
-    if (this.#isEnded) return;
-    this.#keptBytes += bytes;
-    this.#count(bytes);
+    this.#count('state', bytes);
   }
 
   countFiles(count: number): void {
-    if (this.#isEnded) return;
-    this.#fileCount += count;
-    this.#onChange(0, count);
+    this.#count('files', count);
   }
 
-  /** What is in transit counts as new, because the connection has finished a request. */
-  renew(): void {
+  /** What is in transit counts as new, such as after a finished request. */
+  restartStay(): void {
     this.#transitSinceMs = performance.now();
   }
 
-  /** Data that stays weighs more than data that passes. Otherwise many small hoards would push out an ordinary upload. */
-  weightAt(nowMs: number): number {
+  /** How greedy the connection is, for the total of this kind. */
+  weightOf(kind: Kind, nowMs: number): number {
+    if (kind === 'state') return this.#amounts.state;
+
+    // Data that stays weighs more than data that passes. Otherwise many small hoards would push out an ordinary upload.
     const stayMs = Math.min(nowMs - this.#transitSinceMs, STAY_MS_MAX);
-    const transitWeight = this.#transitBytes * (1 + stayMs / STAY_STEP_MS);
-    return CONNECTION_BYTES + this.#keptBytes + transitWeight;
+    const weight = this.#amounts.transit * (1 + stayMs / STAY_STEP_MS);
+    // Connections have about the same number of files. So those that are stuck go first, and idle websockets last.
+    return kind === 'files' ? CONNECTION_BYTES + weight : weight;
   }
 
   /** The listener must not add to any holding. */
@@ -199,13 +180,16 @@ export class Holding {
 
   end(): void {
     if (this.#isEnded) return;
+    for (const kind of ['transit', 'state', 'files'] as const) {
+      this.#count(kind, -this.#amounts[kind]);
+    }
     this.#isEnded = true;
-    this.#onChange(-this.bytes, -this.#fileCount);
     for (const listener of this.#endListeners) listener();
   }
 
-  #count(bytes: number): void {
-    this.#onChange(bytes, 0);
-    if (this.bytes > this.bytesMax) this.drop();
+  #count(kind: Kind, amount: number): void {
+    if (this.#isEnded) return;
+    this.#amounts[kind] += amount;
+    this.#onChange(kind, amount);
   }
 }

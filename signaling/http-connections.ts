@@ -117,7 +117,7 @@ class HttpConnection {
     response.once('close', () => {
       this.#requestCount -= 1;
       holding.hold(-bytes - earlierBytes);
-      holding.renew();
+      holding.restartStay();
     });
 
     if (request.method !== 'POST') request.resume(); // No route reads that body.

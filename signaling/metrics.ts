@@ -6,8 +6,7 @@ import type { Vaults } from './vaults/vaults.ts';
 const METRICS = {
   uptimeSeconds: ['uptime_seconds', 'Time since the start.'],
   memoryBytes: ['resident_memory_bytes', 'Memory of the process.'],
-  heldBytes: ['held_bytes', 'Memory that is counted for all connections.'],
-  openFiles: ['open_files', 'Connections, and the files that they download.'],
+  held: ['held', 'What counts towards each total of all connections, in bytes or files.'],
   pages: ['pages', 'Connected pages.'],
   members: ['members', 'Listed members of all networks.'],
   networks: ['networks', 'Networks with a connected or expected page.'],

@@ -1,4 +1,5 @@
 import type { RequestListener } from 'node:http';
+import type { Amounts } from './holdings.ts';
 import type { MarksOptions } from './marks.ts';
 import type { IceServer } from './protocol.ts';
 import type { RendezvousConfig } from './rendezvous.ts';
@@ -18,8 +19,8 @@ type ServerOptions = {
   readonly iceServers?: readonly IceServer[];
   /** The maximum number of connected pages. Default 5,000. */
   readonly clientCountMax?: number;
-  /** The memory that the server holds for all connections together, in bytes. Default 64 MiB. */
-  readonly heldBytesMax?: number;
+  /** Replaces totals of what the server holds for all connections. */
+  readonly totals?: Partial<Amounts>;
   /** Whether the last entry of `X-Forwarded-For` is the visitor's address. Default false. */
   readonly trustsProxy?: boolean;
   /** A websocket is pinged after this long without traffic, and closed after three times as long. Default 10,000. */

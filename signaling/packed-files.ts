@@ -1,7 +1,7 @@
 import type { Stats } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { brotliCompress, constants } from 'node:zlib';
+import { brotliCompress, constants, type BrotliOptions } from 'node:zlib';
 
 const BYTES_MAX = 32 * 2 ** 20;
 
@@ -11,7 +11,8 @@ const ENTRY_BYTES = 1_024;
 /** A file that was not requested for this long gives way to a new one. So a site above the limit is not compressed in turns. */
 const UNUSED_MS = 3_600_000;
 
-const BEST = { params: { [constants.BROTLI_PARAM_QUALITY]: constants.BROTLI_MAX_QUALITY } };
+/** The compressor's memory grows with its window. A larger file gets a window of this size, which keeps it at 35 MiB. */
+const WINDOW_BITS = 20;
 
 /** `packed` is null until the file is compressed. Until then, `byteCount` has the size of the original. */
 type Entry = { packed: Buffer | null; byteCount: number; usedMs: number };
@@ -65,7 +66,7 @@ export class PackedFiles {
     });
     // A deploy has removed or replaced the file, so no later request has this entry's key.
     if (content?.length !== entry.byteCount - ENTRY_BYTES) return;
-    const packed = await promisify(brotliCompress)(content, BEST);
+    const packed = await promisify(brotliCompress)(content, bestFor(content));
     if (entry.byteCount === 0) return; // It has been evicted.
     this.#resize(entry, packed.length + ENTRY_BYTES);
     // A copy of its own: zlib returns a part of a larger buffer.
@@ -88,4 +89,12 @@ export class PackedFiles {
     this.#byteCount += byteCount - entry.byteCount;
     entry.byteCount = byteCount;
   }
+}
+
+function bestFor({ length }: Buffer): BrotliOptions {
+  const params = {
+    [constants.BROTLI_PARAM_QUALITY]: constants.BROTLI_MAX_QUALITY,
+    ...(length > 2 ** WINDOW_BITS && { [constants.BROTLI_PARAM_LGWIN]: WINDOW_BITS }),
+  };
+  return { params };
 }

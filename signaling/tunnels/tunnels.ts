@@ -35,7 +35,7 @@ const LAST_FRAMES_MS = 5_000;
 const TUNNEL_BYTES_MAX = 2 ** 20;
 
 /** The objects and texts of one end of a tunnel, or of a call. */
-const END_BYTES = 1_024;
+const END_BYTES = 768;
 
 /** What each frame of a beacon takes beside its text. */
 const TEXT_COST_BYTES = 32;

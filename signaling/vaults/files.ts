@@ -1,5 +1,16 @@
 import { createHash } from 'node:crypto';
-import { mkdir, open, opendir, readdir, readFile, stat, type FileHandle } from 'node:fs/promises';
+import {
+  lstat,
+  mkdir,
+  open,
+  opendir,
+  readdir,
+  readFile,
+  rm,
+  stat,
+  unlink,
+  type FileHandle,
+} from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { BLOB_NAME_COUNT_MAX } from '../../src/runtime/vault/frames.ts';
 import type { Access } from '../../src/runtime/vault/server/stored-log.ts';
@@ -159,6 +170,17 @@ export async function firstNamesIn(folder: string, after: string): Promise<strin
 export async function namesIn(folder: string): Promise<string[]> {
   const names = (await unlessMissing(readdir(folder))) ?? [];
   return names.filter(name => NAME.test(name)).sort();
+}
+
+/** Removes a file or a folder. Node's own removal begins with all files of a folder at once, which takes kilobytes for each. */
+export async function removeTree(path: string): Promise<void> {
+  if ((await lstat(path)).isDirectory()) {
+    for await (const entry of await opendir(path, { bufferSize: BATCH_COUNT })) {
+      const child = join(path, entry.name);
+      await (entry.isDirectory() ? removeTree(child) : unlink(child));
+    }
+  }
+  await rm(path, { recursive: true });
 }
 
 /** The ids of the vaults' folders. */

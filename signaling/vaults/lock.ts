@@ -7,7 +7,7 @@ import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
-import { codeOf, hashOf, syncFolder, unlessMissing, withFile } from './files.ts';
+import { codeOf, hashOf, removeTree, syncFolder, unlessMissing, withFile } from './files.ts';
 
 /** With this flag of macOS and the BSDs, `open` takes an exclusive lock. */
 const O_EXLOCK = 0x20;
@@ -111,7 +111,7 @@ export class FolderLock {
   async remove(path: string): Promise<void> {
     const draft = this.#draft();
     await rename(path, draft);
-    await rm(draft, { recursive: true });
+    await removeTree(draft);
   }
 
   async release(): Promise<void> {

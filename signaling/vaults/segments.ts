@@ -13,7 +13,7 @@ const READ_COUNT_MAX = 8_192;
  * Each segment stays in memory. A runner begins one with each compaction, and then trims the earlier ones. Beyond this
  * number the last segment grows instead, so a trim keeps its records until the next compaction.
  */
-export const SEGMENT_COUNT_MAX = 32;
+const SEGMENT_COUNT_MAX = 32;
 
 /** An answer counts towards the limit of memory only when it is sent, so all vaults prepare one at a time. */
 const readQueue = new Queue();

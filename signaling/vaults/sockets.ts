@@ -11,7 +11,6 @@ import {
   type ServerFrame,
   type TabFrame,
 } from '../../src/runtime/vault/frames.ts';
-import { partialBytesOf } from '../../src/runtime/vault/server/piece-parts.ts';
 import type {
   Attendee,
   Creations,
@@ -127,7 +126,7 @@ class Connection {
     this.#socket = socket;
     this.#shared = shared;
     this.#counted = new CountedSocket(socket, stream);
-    this.#counted.holding.bytesMax = CONNECTION_BYTES_MAX;
+    this.#counted.holding.transitBytesMax = CONNECTION_BYTES_MAX;
     stream.prependListener('data', () => {
       // On a slow line a blob takes long, so each part of it is a sign of life.
       if (this.#admitted && !this.#isEnded) this.#deadlineMs = performance.now() + SILENCE_MS;
@@ -268,7 +267,7 @@ class Connection {
     if (this.#isEnded) return;
     await server.receive(tab, frame);
 
-    const addedBytes = partialBytesOf(tab) - this.#pieceBytes;
+    const addedBytes = server.partialBytesOf(tab) - this.#pieceBytes;
     this.#pieceBytes += addedBytes;
     this.#counted.holding.hold(addedBytes);
   }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { helloOf, recordOf, VaultClient } from '../../../scripts/lab/vault-client.ts';
@@ -162,6 +163,29 @@ describe('npm run signaling', () => {
     }),
   );
 
+  it("adds headers to all answers of the site, and replaces the site's own", TEST, async () => {
+    const site = temporaryFolder();
+    writeFileSync(join(site, 'index.html'), 'the page');
+    const headersWith = async (...headers: string[]) => {
+      const flags = headers.flatMap(header => ['--header', header]);
+      const visit = (url: string) =>
+        Promise.all(
+          ['/', '/missing.js'].map(async path => {
+            const answer = await fetch(new URL(path, url));
+            return ['referrer-policy', 'link'].map(name => answer.headers.get(name));
+          }),
+        );
+      return (await run(['--port', '0', '--site', site, ...flags], { visit })).seen;
+    };
+
+    const plain = ['strict-origin-when-cross-origin', null];
+    assert.deepEqual(await headersWith(), [plain, plain]);
+
+    const given = ['no-referrer', '</a:1>, </b>'];
+    const seen = await headersWith('Referrer-Policy: no-referrer', 'Link: </a:1>', 'link:</b>');
+    assert.deepEqual(seen, [given, given]);
+  });
+
   it('explains itself', TEST, async () => {
     const { code, out } = await run(['--help']);
     assert.equal(code, 0);
@@ -180,6 +204,10 @@ describe('npm run signaling', () => {
       [['--vaults', 'unused', '--vault-size', '5x'], /--vault-size must be a size such as/],
       [['--site='], /--site must be the path of a folder/],
       [['--site=dist', '--path=/'], /--site needs a --path other than/],
+      [['--header=A: b'], /--header needs --site DIR/],
+      [['--site=dist', '--header=no colon'], /--header must be one line of the form/],
+      [['--site=dist', '--header=A: b\nC: d'], /--header must be one line of the form/],
+      [['--site=dist', '--header=Content-Length: 1'], /--header cannot set Content-Length/],
       [['copy-vaults', '--from=a'], /copy-vaults needs two different places/],
       [['list-vaults'], /needs --vaults DIR or TABRING_VAULTS/],
       [['delete-vault', '../x', '--vaults=a'], /needs one id of 64 hex digits/],

@@ -357,6 +357,27 @@ describe('Rendezvous, with a hidden phone', () => {
     assert.equal(answer(1_000).type, 'found');
   });
 
+  it('expects only a few phones of a network while it expects 10,000', () => {
+    const { rendezvous, register, close, advance, introduce } = create();
+    const hide = (peer: string, network: string, isHidden: boolean): void => {
+      register('page', network);
+      rendezvous.setHidden('page', { peer, isHidden });
+      close('page');
+    };
+    for (let i = 0; i < 10_000; i++) hide(`peer${i}`, `crowd${i % 10}`, true);
+
+    // Eight phones of the large group return, and its ninth was never expected.
+    for (let i = 0; i < 9; i++) hide(`peer${i}`, 'large', true);
+    for (let i = 0; i < 8; i++) hide(`peer${i}`, 'large', false);
+    hide('peer', 'small', true);
+
+    advance(10_000);
+    for (const network of ['large', 'small']) introduce(network, false, network);
+    advance(collectMs);
+    assert.equal(introduce('large', false, 'large').type, 'found');
+    assert.deepEqual(introduce('small', false, 'small'), FOR_PHONE);
+  });
+
   it('names it last among the members', () => {
     const { register, find } = withPhone();
     register('cy');

@@ -183,6 +183,15 @@ function describeSteps(name: string, setUp: Setup): void {
       assert.deepEqual(await unopened.getBlob(A), NEXT);
     });
 
+    test('lists the blobs behind a name', async ({ log }) => {
+      await fill(log);
+      for (const name of [A, B]) await log.putBlob(name, NEXT);
+      const [first = '', second = ''] = [A, B].sort();
+      for (const after of [first, `${first}\0`]) {
+        assert.ok((await log.listBlobs(after)).includes(second));
+      }
+    });
+
     test('is followed before it is opened, and keeps its format', async ({ log }, start) => {
       await (await fill(log, 1)).trim(3);
       const unopened = await start();

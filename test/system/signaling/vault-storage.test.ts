@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
-import { blobNameOf } from '../../../scripts/lab/vault-client.ts';
+import { blobNameOf, recordOf } from '../../../scripts/lab/vault-client.ts';
 import { copyVaults } from '../../../signaling/vaults/operator/copy.ts';
 import { hashOf } from '../../../signaling/vaults/files.ts';
 import { SimulatedLog, unopened } from '../../../src/simulation/world/simulated-vault.ts';
@@ -174,6 +174,35 @@ describe("a vault's folder", () => {
     }
     assert.deepEqual(await log.files.list('', ''), names.slice(0, 1_024));
     assert.deepEqual(await log.files.list('', names[1_023]!), names.slice(1_024));
+  });
+
+  it('lists the pieces of more than 1,024 files', async t => {
+    const { log, folder } = await setUp(t);
+    const files = Array.from({ length: 1_100 }, (_, i) => blobNameOf(i)).sort();
+    for (const file of files) fs.mkdirSync(join(folder, 'files', file), { recursive: true });
+    const names = [files[0]!, files[1_099]!].map(file => file + file);
+    for (const name of names) await log.files.put(name, NEXT);
+    assert.deepEqual(await log.files.list('', ''), names);
+    assert.deepEqual(await log.files.list('', names[0]!), names.slice(1));
+  });
+
+  it('keeps only 1,024 names of blobs in memory for a list', async t => {
+    const { log, folder } = await setUp(t);
+    const names = Array.from({ length: 2_300 }, (_, i) => blobNameOf(i)).sort();
+    fs.mkdirSync(join(folder, '0001.blobs'), { recursive: true });
+    for (const name of names) fs.writeFileSync(join(folder, '0001.blobs', name), 'x');
+    assert.deepEqual(await log.listBlobs(names[9]), names.slice(10, 1_034));
+  });
+
+  it('has at most 32 segments, and loses no record for that', async t => {
+    const { log, folder } = await setUp(t);
+    const from = log.last + 1;
+    const records = Array.from({ length: 40 }, (_, i) => recordOf(i));
+    for (const record of records) {
+      await log.append(record, { beginsSegment: true, isDurable: false });
+    }
+    assert.equal(fs.readdirSync(folder).filter(name => name.endsWith('.log')).length, 32);
+    assert.deepEqual(await log.read(from), records);
   });
 
   it('fails the health check until a trial write works', async t => {
