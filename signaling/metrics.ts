@@ -6,6 +6,7 @@ import type { Vaults } from './vaults/vaults.ts';
 const METRICS = {
   uptimeSeconds: ['uptime_seconds', 'Time since the start.'],
   memoryBytes: ['resident_memory_bytes', 'Memory of the process.'],
+  held: ['held', 'What counts towards each total of all connections, in bytes or files.'],
   pages: ['pages', 'Connected pages.'],
   members: ['members', 'Listed members of all networks.'],
   networks: ['networks', 'Networks with a connected or expected page.'],
