@@ -10,6 +10,7 @@ import {
 } from '../../../signaling/protocol.ts';
 import { frameRecord, parseRecords } from '../../../signaling/vaults/records.ts';
 import { encode } from '../../../src/core/kernel/codec.ts';
+import { prescan } from '../../../src/core/kernel/prescan.ts';
 import type { Value } from '../../../src/core/kernel/value.ts';
 import {
   BEACON_VALUE_COUNT_MAX,
@@ -23,7 +24,6 @@ import {
   parseTabFrame,
   REQUEST_VALUE_COUNT_MAX,
 } from '../../../src/runtime/vault/frames.ts';
-import { hasAtMostValues } from '../../../src/runtime/vault/server/value-count.ts';
 import { blobNameOf, helloOf } from '../../../scripts/lab/vault-client.ts';
 
 const RUNS = { seed: 1, numRuns: 300 };
@@ -274,8 +274,10 @@ describe('the work for a malformed frame', () => {
     const leaf = fc.oneof(fc.maxSafeInteger(), fc.integer(), fc.nat(70_000), fc.jsonValue(), long);
     const property = fc.property(fc.array(leaf, { maxLength: 5 }), value => {
       const bytes = encode(value as Value).subarray(1);
-      assert.ok(hasAtMostValues(bytes, countOf(value, 1)));
-      assert.ok(!hasAtMostValues(bytes, countOf(value, 1) - 1));
+      const verdictAt = (partCountMax: number) =>
+        prescan(bytes, { depthMax: Infinity, partCountMax });
+      assert.notEqual(verdictAt(countOf(value, 1)), 'malformed');
+      assert.equal(verdictAt(countOf(value, 1) - 1), 'malformed');
     });
     fc.assert(property, FEWER_RUNS);
   });
