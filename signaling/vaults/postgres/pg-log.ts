@@ -97,6 +97,10 @@ export class PgLog implements VaultLog {
     return this.#vault.totals.dataBytesMax;
   }
 
+  get quotaBytes(): number {
+    return this.#vault.totals.quotaBytes;
+  }
+
   get first(): number {
     return this.#current?.first ?? 1;
   }

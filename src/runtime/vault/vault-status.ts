@@ -64,13 +64,14 @@ export class VaultStatus {
     const note = this.#ports.note();
     const server = this.#ports.server();
     if (this.#isNeedless) return null;
-    const id = server?.vaultId ? { id: server.vaultId } : {};
+    const { vaultId: id, quotaBytes } = server ?? {};
+    const known = { ...(id && { id }), ...(quotaBytes && { quotaBytes }) };
 
     const { error } = this;
     if (error) {
       const status = error.code === 'vault-unusable' ? 'unusable' : 'away';
       const rival = this.rival && ({ hasRival: true } as const);
-      return { status, peer: null, runner: null, cause: error.message, ...rival, ...id };
+      return { status, peer: null, runner: null, cause: error.message, ...rival, ...known };
     }
 
     const { status = 'starting', runner = null, log = null } = note ?? {};
@@ -85,7 +86,7 @@ export class VaultStatus {
       peer: log?.mark.peer ?? null,
       runner,
       cause: isOldServer ? OLD_SERVER : null,
-      ...id,
+      ...known,
       ...(progress !== undefined && { progress }),
     };
   }

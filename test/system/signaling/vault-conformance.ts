@@ -497,6 +497,7 @@ export function describeStorage(name: string, newPlace: NewPlace): void {
         const log = await fill(await logIn(storage));
         await log.putBlob(A, LARGE_BLOB);
         assert.deepEqual([log.dataBytesMax, storage.reached['vaults-size']], [200, true]);
+        assert.equal(log.quotaBytes, MIB);
         await log.deleteBlobs([A]);
         assert.equal(log.dataBytesMax, MIB);
       },

@@ -314,7 +314,8 @@ describe('the limits of vaults', () => {
     async ({ tab, server }) => {
       const other = await VaultClient.join(server, helloOf('other'));
       await tab.append(7, LARGE);
-      assert.equal((await tab.renew()).dataBytesMax, 100);
+      const { dataBytesMax, quotaBytes } = await tab.renew();
+      assert.deepEqual([dataBytesMax, quotaBytes], [100, MIB]);
       assert.equal((await other.renew()).noRoom, null);
       assert.deepEqual(await request(`${server.url}/health`), {
         status: 200,
@@ -346,8 +347,8 @@ describe('the limits of vaults', () => {
     const ledger = new Ledger({ vaultSize: MIB, vaultsSize: 10 * MIB });
     ledger.freeBytes = MIB;
     assert.deepEqual(
-      [ledger.dataBytesMax, ledger.noRoom('', '')],
-      [0, "the server's disk is nearly full"],
+      [ledger.dataBytesMax, ledger.quotaBytes, ledger.noRoom('', '')],
+      [0, MIB, "the server's disk is nearly full"],
     );
   });
 });

@@ -65,6 +65,8 @@ export interface StoredLog extends Generation {
   readonly noRoom: string | null;
   /** The size of data up to which the runner accepts more. It is lower while the server is full. */
   readonly dataBytesMax: number;
+  /** The vault's own limit, which `dataBytesMax` equals while the server has room. */
+  readonly quotaBytes: number;
   readonly files: StoredFiles;
   /** Why this token is refused, as last seen; null if it is accepted. */
   refusalOf(token: Uint8Array): VaultRefusal | null;
