@@ -17,6 +17,11 @@ export function setCommitHook(ring: Tabring, hook: CommitHook): () => void {
   return () => void commitHooks.delete(calls);
 }
 
+/** What `passFullVault` adds to a transaction. */
+export function passingItem(): CommitItem {
+  return { key: storedKey('tabring/upkeep', '-'), base: null, wasAbsent: false, value: null };
+}
+
 /** A write that depends on no read. Throws `invalid-argument` for a value that cannot be stored. */
 export function blindPut(partition: string, sortKey: string, value: Value): CommitItem {
   const key = storedKey(partition, sortKey);

@@ -46,6 +46,9 @@ export function passFullVault(
   tx.partition(partition).delete('-');
 }
 
+/** The transactions for which the history makes no room in a full vault. */
+export const upkeepRuns: WeakSet<object> = /* @__PURE__ */ new WeakSet();
+
 /**
  * Like `asService`, for writes that reads and deletions depend on, such as a schema, an index or a claim. They commit in
  * a full vault too. So they must not store new data of the application.
@@ -55,8 +58,12 @@ export function asUpkeep<Ring extends { transaction: unknown }>(
 ): Pick<Ring, Method & keyof Ring> {
   type Work = (tx: Transaction) => unknown;
   const service = asService(ring) as unknown as Record<Method, Begin>;
-  const passing = (method: Method) => (work: Work, options: TransactionOptions) =>
-    (service[method](work, options) as Promise<unknown>).catch((error: unknown) => {
+  const passing = (method: Method) => (work: Work, options: TransactionOptions) => {
+    const first: Work = tx => {
+      upkeepRuns.add(tx);
+      return work(tx);
+    };
+    return (service[method](first, options) as Promise<unknown>).catch((error: unknown) => {
       if (!isVaultFull(error)) throw error;
       const again: Work = tx => {
         passFullVault(tx);
@@ -64,6 +71,7 @@ export function asUpkeep<Ring extends { transaction: unknown }>(
       };
       return service[method](again, options);
     });
+  };
   const methods = { transaction: passing('transaction'), commit: passing('commit') };
   return methods as unknown as Pick<Ring, Method & keyof Ring>;
 }

@@ -15,6 +15,8 @@ export interface ReadyRun {
   readonly byteCount: number;
   /** Rejects when its call is aborted or times out. */
   readonly givenUp: Promise<never>;
+  /** Starts the timeout of its call again. */
+  readonly renew: () => void;
   /** Commits it with these further writes. Resolves to false after a conflict. It may be called again after a refusal. */
   commit(extra?: readonly CommitItem[]): Promise<boolean>;
 }
@@ -24,6 +26,8 @@ export interface CommitHook {
   /** Whether it has writes for this run, which then cannot share its commit with others. */
   hasWrites(tx: Transaction): boolean;
   commit(run: ReadyRun): Promise<boolean>;
+  /** A write outside a transaction was refused. Resolves to true if it should be tried again. */
+  makeRoom(refusal: unknown): Promise<boolean>;
 }
 
 /** By the calls of a ring. */

@@ -4,8 +4,11 @@ export const historyTexts = {
   'history.waiting': 'The history appears when this page is connected.',
   'history.empty': 'No changes yet.',
   'history.more': 'Show earlier changes',
+  /** `time` is that of the newest dropped entry. */
+  'history.dropped': 'Earlier changes were removed to make room. The last of them: {time}.',
   'history.anonymous': 'Somebody',
   'history.isRevert': 'took a change back',
+  'history.isPartialRevert': 'took a part of a change back',
 
   /** `row` is one of the next two. */
   'history.insert': 'Added {row}',
@@ -24,12 +27,19 @@ export const historyTexts = {
   'history.none': 'empty',
 
   'history.revert': 'Take back',
+  'history.revertRest': 'Take back the rest',
   'history.reverting': 'Taking back…',
   'history.reverted': 'Taken back',
   'history.irreversible': 'Cannot be taken back',
   'history.nothing': 'This has been taken back already.',
   'history.refused': 'Not taken back:',
   'history.changed': 'It has been changed again since. Take the later change back first.',
+  /** `row` is `history.named` or `history.unnamed`. */
+  'history.rowChanged': '{row} has been changed again since.',
+  /** It follows the text of a constraint. */
+  'history.rowAffected': 'This concerns {row}.',
+  /** `change` is the description of the later entry. */
+  'history.later': 'Take this back first: {change} ({author}, {time}).',
   'history.duplicate': 'Such an item exists already.',
   'history.not-found': 'This entry, or something that it refers to, does not exist any more.',
   'history.overlap': 'It would overlap another item.',

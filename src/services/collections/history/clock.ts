@@ -3,7 +3,7 @@ import { randomHex } from '../../../kit/bytes.ts';
 import { CodedError } from '../../../kit/errors.ts';
 import { sharedTime, type SharedTime } from '../../../kit/time/index.ts';
 import { within } from '../support/waiting.ts';
-import { digitsOf } from './entries.ts';
+import { digitsOf, NO_PART, STEP_MARK } from './entries.ts';
 
 /** Clocks that agree differ by less. */
 const SKEW_MS = 60_000;
@@ -17,10 +17,18 @@ const READING_MS = 3_600_000;
 /** The first commit of a visit waits this long for the server's clock. */
 const ANSWER_MS = 2_000;
 
-const COUNT_MAX = 36 ** 2;
+/** The highest count of two digits marks the id of a step. */
+const COUNT_MAX = 36 ** 2 - 1;
 
 /** No file of a vault has this prefix, so the server answers only with its clock. */
 const NO_PREFIX = '0'.repeat(32);
+
+/** A new id with its time. `isSure`: two clocks vouch for that time. */
+export interface Stamp {
+  readonly id: string;
+  readonly timeMs: number;
+  readonly isSure: boolean;
+}
 
 interface Reading {
   /** The monotonic time of the request, and the wall clock less that. */
@@ -71,8 +79,8 @@ export class HistoryClock {
     return Math.round(this.shared.isConfirmed ? this.shared.now() : this.#orderMs);
   }
 
-  /** The id of an entry that is committed now. `isSure`: two clocks vouch for its time. */
-  nextId(): { readonly id: string; readonly timeMs: number; readonly isSure: boolean } {
+  /** The id of an entry that is committed now. */
+  nextId(): Stamp {
     const nowMs = Math.floor(this.#orderMs);
     const last = this.#last;
     // A small step back must not reorder this tab's entries. A large one corrects a wrong clock.
@@ -83,6 +91,13 @@ export class HistoryClock {
     const random = randomHex(this.#ring.environment, 4);
     const id = digitsOf(timeMs) + count.toString(36).padStart(2, '0') + random;
     return { id, timeMs, isSure: this.isConfirmed && this.#agrees };
+  }
+
+  /** The id of a step that begins now. It sorts last in its millisecond, so this tab's next id takes a later one. */
+  nextStepId(): Stamp {
+    const { id, timeMs, isSure } = this.nextId();
+    this.#last.count = COUNT_MAX - 1;
+    return { id: digitsOf(timeMs) + STEP_MARK + id.slice(-4) + NO_PART, timeMs, isSure };
   }
 
   get #agrees(): boolean {

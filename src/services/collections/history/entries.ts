@@ -3,7 +3,6 @@ import { deletePin, putPin } from '../../files/attachments/pin-side.ts';
 import type { RowId } from '../model/index-entry.ts';
 import { hashOf } from '../model/values/hash-value.ts';
 import { sizeOf } from '../model/values/value-size.ts';
-import { latestOpened } from '../support/opened-collections.ts';
 import type {
   PartitionStore,
   StoreCallOptions,
@@ -11,8 +10,7 @@ import type {
   StoreTransaction,
   StoreTransactionPartition,
 } from '../support/store.ts';
-import { currentRows, shortChange, shownChange, type StoredChange } from './changes.ts';
-import type { HistoryChange, HistoryEntry } from './types.ts';
+import { briefChange, shortChange, type StoredChange } from './changes.ts';
 
 /*
  * The history lies in 16 partitions, the shards. The last digit of an entry's id names the shard with all its keys:
@@ -23,6 +21,10 @@ import type { HistoryChange, HistoryEntry } from './types.ts';
  *   d ID       a doubt, if only one clock vouches for the time in the id: see `Upkeep`
  *
  * An edit only adds keys that no other edit uses, and reads none. So edits do not conflict here, and a merge unites them.
+ *
+ * A call that commits several times, such as an import, is a step. Each of its commits stores one or more entries, the
+ * parts. Their ids differ from the step's only in the last four digits, so they are neighbours in every list. Readers
+ * show them as one entry. Tabs of 0.8.0 know no steps, and take each part for an entry of its own.
  */
 
 export const SHARDS: readonly string[] = /* @__PURE__ */ Array.from('0123456789abcdef', shardOf);
@@ -42,6 +44,20 @@ export const LAST = '~';
 export const ID_PATTERN = /^[0-9a-z]{11}[0-9a-f]{8}$/;
 export const ID_LENGTH = 19;
 
+/** A step's id has this in place of the count, then four random digits, and ends in `NO_PART`. */
+export const STEP_MARK = 'zz';
+export const NO_PART = '0000';
+export const PART_NUMBER_MAX = 0xffff;
+
+/** A short entry names so many rows. */
+const SHORT_ROW_COUNT = 20;
+
+/** Shortening an entry must save more than this, or it is not worth the loss of its revert. */
+const SAVED_BYTES_MIN = 256;
+
+/** About the length of a key in a shard, with the shard's name. */
+const KEY_BYTES = 50;
+
 /** The stored form of a `HistoryEntry`. */
 export type StoredEntry = {
   readonly by: string;
@@ -54,6 +70,12 @@ export type StoredEntry = {
   readonly count?: number;
   /** Set in a summary: the number of changes that the entry has. */
   readonly changeCount?: number;
+  /** Set in a summary: `bytesOf` the entry. Stored: missing up to 0.8.0. */
+  readonly byteCount?: number;
+  /** Set in a part: an id of the time of its commit. The parts of one commit have the same. */
+  readonly commit?: string;
+  /** Set in the parts of a revert that takes several commits, except in those of its last commit. */
+  readonly isUnfinished?: true;
 };
 
 export type Listed = readonly [id: string, entry: StoredEntry];
@@ -74,6 +96,25 @@ export function digitsOf(timeMs: number): string {
   return Math.floor(Math.max(0, timeMs)).toString(36).padStart(9, '0');
 }
 
+/** The time in an id. */
+export function timeOf(id: string): number {
+  return Number.parseInt(id.slice(0, 9), 36);
+}
+
+export function isOfStep(id: string): boolean {
+  return id.startsWith(STEP_MARK, 9);
+}
+
+/** The id under which the application knows a stored entry: for a part, that of its step. */
+export function publicIdOf(id: string): string {
+  return isOfStep(id) ? id.slice(0, -NO_PART.length) + NO_PART : id;
+}
+
+/** `number` is from 1 to `PART_NUMBER_MAX`. Consecutive parts lie in different shards. */
+export function partIdOf(stepId: string, number: number): string {
+  return stepId.slice(0, -NO_PART.length) + number.toString(16).padStart(NO_PART.length, '0');
+}
+
 /** The prefix of the keys that list the entries of a row, or all entries. */
 export function prefixOf(row: Row | undefined): string {
   if (!row) return ENTRY;
@@ -89,7 +130,8 @@ export function putEntry(tx: Writer, [id, entry]: Listed): void {
   const shard = tx.partition(shardOf(id));
   if (isLarge(entry)) {
     const changes = entry.changes.slice(0, SUMMARY_ROW_COUNT).map(shortChange);
-    shard.put(ENTRY + id, { ...entry, changes, changeCount: entry.changes.length });
+    const sizes = { changeCount: entry.changes.length, byteCount: bytesOf(entry) };
+    shard.put(ENTRY + id, { ...entry, changes, ...sizes });
     shard.put(LARGE + id, entry);
   } else shard.put(ENTRY + id, entry);
   for (const { of: collection, id: row, files = [] } of entry.changes) {
@@ -107,6 +149,12 @@ export function deleteEntry(tx: StoreTransaction, [id, entry]: Listed): void {
     shard.delete(prefixOf({ collection, id: row }) + id);
     for (const file of files) deletePin(tx, file, pinOf(id));
   }
+}
+
+/** Deletes an entry with its doubt. */
+export function removeEntry(tx: StoreTransaction, [id, entry]: Listed): void {
+  deleteEntry(tx, [id, entry]);
+  tx.partition(shardOf(id)).delete(DOUBT + id);
 }
 
 function isLarge(entry: StoredEntry): boolean {
@@ -129,46 +177,74 @@ export async function entryIn(tx: StoreTransaction, id: string): Promise<StoredE
   return wholeEntry(tx, id, await tx.partition(shardOf(id)).get(ENTRY + id));
 }
 
-/** At most so many keys belong to the entry. */
-export function keyCountOf({ changes }: StoredEntry): number {
-  return changes.reduce((sum, { files = [] }) => sum + 1 + files.length, 3);
+/** At most so many keys belong to the entry. For a summary it is an estimate, without most pins. */
+export function keyCountOf({ changes, changeCount = changes.length }: StoredEntry): number {
+  const unlistedCount = changeCount - changes.length;
+  return changes.reduce((sum, { files = [] }) => sum + 1 + files.length, 3 + unlistedCount);
+}
+
+/** About the room that an entry takes, uncompressed. Only for a whole entry, not for a summary. */
+export function bytesOf(entry: StoredEntry): number {
+  return sizeOf(entry) + KEY_BYTES * keyCountOf(entry);
+}
+
+/** The number of rows that the edit has changed. */
+export function rowCountOf({ count, changeCount, changes }: StoredEntry): number {
+  return count ?? changeCount ?? changes.length;
+}
+
+/** The entry with only its first rows, without their values. It pins no file, and cannot be reverted. */
+export function shortened(entry: StoredEntry, rowCount: number = SHORT_ROW_COUNT): StoredEntry {
+  const changes = entry.changes.slice(0, rowCount).map(briefChange);
+  return { ...entry, changes, count: rowCountOf(entry) };
+}
+
+export function isWorthShortening(entry: StoredEntry): boolean {
+  if (entry.changes[0]?.isBrief) return false;
+  const isSummary = entry.changeCount !== undefined;
+  return isSummary || bytesOf(entry) - bytesOf(shortened(entry)) > SAVED_BYTES_MIN;
 }
 
 function pinOf(id: string): string {
   return `tabring/history/${id}`;
 }
 
-interface Scan {
+export interface Scan {
   readonly prefix: string;
   /** Continues after this id. */
   readonly after?: string | undefined;
   readonly reverse: boolean;
   /** About so many are needed. */
   readonly count: number;
+  /** The shards that have any keys, if that is known. */
+  readonly shards?: readonly string[];
 }
 
 /** The ids under a prefix with their values, merged from all shards. */
 export async function* scan(
   store: PartitionStore,
-  { prefix, after, reverse, count }: Scan,
+  { prefix, after, reverse, count, shards = SHARDS }: Scan,
   options: StoreCallOptions,
 ): AsyncGenerator<readonly [id: string, value: Value]> {
   // Three times a shard's share, so that one round trip is mostly enough.
-  const limit = Math.min(2 + Math.ceil((3 * count) / SHARDS.length), 1_000);
-  const range = { from: prefix, to: prefix + LAST, reverse, limit, ...options };
-  const cursors = SHARDS.map(name => ({
+  const limit = 2 + Math.ceil((3 * count) / SHARDS.length);
+  const range = { from: prefix, to: prefix + LAST, reverse, ...options };
+  const cursors = shards.map(name => ({
     shard: store.partition(name),
     next: (after && prefix + after) as string | null | undefined,
     rows: [] as StorePage['entries'][number][],
+    limit,
   }));
   const fill = async (cursor: (typeof cursors)[number]): Promise<void> => {
     while (cursor.rows.length === 0 && cursor.next !== null) {
       const page = await cursor.shard.range({
         ...range,
+        limit: Math.min(cursor.limit, 1_000),
         ...(cursor.next && { after: cursor.next }),
       });
       cursor.rows = [...page.entries];
       cursor.next = page.next;
+      cursor.limit *= 4; // The estimate was too low: a step may have thousands of parts.
     }
   };
   for (;;) {
@@ -179,43 +255,4 @@ export async function* scan(
     if (!row) return;
     yield [row[0].slice(prefix.length), row[1]];
   }
-}
-
-/**
- * The entry of a listed id. Null if it is gone, or has only changed another row with the same hash. Without `isWhole`, it
- * returns the summary of a large entry if that has the row.
- */
-export async function readEntry(
-  store: PartitionStore,
-  [id, value]: readonly [id: string, value: Value],
-  { row, isWhole }: { readonly row: Row | undefined; readonly isWhole: boolean },
-  options: StoreCallOptions,
-): Promise<HistoryEntry | null> {
-  const found = row ? await store.partition(shardOf(id)).get(ENTRY + id, options) : value;
-  const hasRow = ({ changes }: StoredEntry): boolean =>
-    !row || changes.some(change => isOfRow(change, row));
-  const listed = found as StoredEntry | undefined;
-  const entry =
-    listed && !isWhole && hasRow(listed) ? listed : await wholeEntry(store, id, found, options);
-  if (!entry || !hasRow(entry)) return null;
-  const { by: author, agoMs, action = null, reverts = null, count, changeCount } = entry;
-  const atMs = Number.parseInt(id.slice(0, 9), 36) - agoMs;
-  const changes = await Promise.all(
-    entry.changes.map(async change =>
-      changeCount ? shownChange(change, null) : readChange(store, change),
-    ),
-  );
-  const rowCount = count ?? changeCount ?? changes.length;
-  const canRevert = count === undefined;
-  return { id, author, atMs, action, reverts, changes, rowCount, canRevert };
-}
-
-async function readChange(store: PartitionStore, change: StoredChange): Promise<HistoryChange> {
-  // An `upgrade` that misses a field may make values up.
-  const validator = !change.isBrief && !change.omitted && latestOpened(store, change.of)?.validator;
-  // A row that this page cannot upgrade is shown as it was written. Its revert reports the error.
-  return shownChange(
-    change,
-    validator ? await currentRows(change, validator).catch(() => null) : null,
-  );
 }

@@ -1,4 +1,4 @@
-import type { Environment, Tabring, Value } from '../../../index.ts';
+import type { Environment, Tabring } from '../../../index.ts';
 import { closing, Resource, type Closing } from '../../../kit/closing.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import { guarded } from '../../../kit/listeners.ts';
@@ -15,19 +15,17 @@ import { trackWrite } from '../../../kit/writes.ts';
 import { revisers } from '../local/offline/outbox/revisers.ts';
 import { remoteOf } from '../local/remote.ts';
 import { checks, CollectionError, invalid } from '../model/errors.ts';
-import type { RingBackend } from '../ring/ring-backend.ts';
 import { contexts, type RowContext } from '../support/backend.ts';
 import { environmentOf } from '../support/environment.ts';
-import { historians, inverse } from '../support/row-changes.ts';
-import { useIn } from '../support/row-steps.ts';
+import { historians } from '../support/row-changes.ts';
 import { leftSignal, pagesOf, type StoreTransaction } from '../support/store.ts';
-import { applyChangesIn } from '../undo/apply-changes.ts';
-import { currentRows, type StoredChange } from './changes.ts';
+import { readDropped } from './dropped.ts';
 import * as entries from './entries.ts';
 import type { Row } from './entries.ts';
 import { follow } from './follow.ts';
-import { checkLaterEdits, type OwnChange } from './later-edits.ts';
+import { listNewest, readEntry } from './listing.ts';
 import { Recorder } from './recorder.ts';
+import { Revert } from './revert.ts';
 import type {
   HistoryObserveOptions,
   HistoryOptions,
@@ -102,22 +100,21 @@ export class History extends Resource {
     if (after === null) return { entries: [], end: null };
     if (after !== undefined) checkId('after', 'the end of a page', after);
     if (after === undefined) await this.#afterOutbox(call);
-    const listed: (readonly [string, Value])[] = [];
-    const scan = { prefix: entries.prefixOf(row), after, reverse: true, count: size + 1 };
-    for await (const one of entries.scan(this.#ring, scan, call)) {
-      if (listed.push(one) > size) break;
-    }
-    const own = listed.slice(0, size);
+
+    const [{ found, nextId }, dropped] = await Promise.all([
+      listNewest(this.#ring, { prefix: entries.prefixOf(row), after, size }, call),
+      readDropped(this.#ring, call),
+    ]);
     const read = await Promise.all(
-      own.map(one => entries.readEntry(this.#ring, one, { row, isWhole: true }, call)),
+      Array.from(found, one => readEntry(this.#ring, one, { row, isWhole: true }, call)),
     );
-    const end = listed.length > size ? (own.at(-1)?.[0] ?? null) : null;
-    return { entries: read.filter(entry => entry !== null), end };
+    const end = nextId === null ? null : ([...found.keys()].at(-1) ?? null);
+    return { entries: read.filter(entry => entry !== null), end, ...dropped };
   }
 
   /**
-   * Calls back with the first page once it can be read, and again when it changes. Of an entry above 4 KiB it may have only
-   * the first rows, with shortened values. Returns an unsubscribe function.
+   * Calls back with the first page once it can be read, and again when it changes. Of an import, or of an entry above
+   * 4 KiB, it may have only the first rows, with shortened values. Returns an unsubscribe function.
    */
   observe(observer: (page: HistoryPage) => void, options: HistoryObserveOptions = {}): () => void {
     checks.type('observer', observer, 'function');
@@ -135,29 +132,19 @@ export class History extends Resource {
    * Takes an entry back in one transaction, which gets an entry too. Later edits of other fields stay. Resolves to false
    * if the rows are as before the entry already.
    *
-   * It changes nothing if it rejects: with `changed` if it would overwrite a later edit, with the code of a constraint that
-   * it would break, with `irreversible` unless the entry `canRevert`, and with `not-found` if the entry is gone.
+   * It changes nothing if it rejects: with a `RevertError` if it would overwrite a later edit or break a constraint, with
+   * `irreversible` unless the entry `canRevert`, with `not-found` if the entry is gone, and with `unreachable` if this
+   * page is offline.
+   *
+   * Only an import that is too large for one transaction takes several. If that fails part way, call it again for the
+   * rest. `timeoutMs` then applies to each transaction.
    */
   async revert(id: string, options: WaitOptions = {}): Promise<boolean> {
     reportOutsideWrite('history.revert');
     const call = this.#checkCall(options);
     checkId('id', 'the id of an entry', id);
-    const work = async (tx: StoreTransaction): Promise<boolean> => {
-      const entry = await entries.entryIn(tx, id);
-      if (!entry) throw new CollectionError('not-found', `the history has no entry ${id} any more`);
-      if (entry.count !== undefined) {
-        const text = `the entry ${id} cannot be reverted: it was too large, or a row of it was erased`;
-        throw new CollectionError('irreversible', text);
-      }
-      const changes = await Promise.all(entry.changes.map(change => this.#changeIn(tx, change)));
-      this.#recorder.beginEdit(tx, { reverts: id });
-      // `inverse` reverses the order, and the new entry is to name the rows in the same one.
-      const undone = inverse(changes.map(({ current }) => current).reverse());
-      const hasWritten = await applyChangesIn(tx, undone);
-      if (hasWritten) await checkLaterEdits(this.#ring, { id, changes }, call);
-      return hasWritten;
-    };
-    return trackWrite(this.#ring, asService(this.#ring).transaction(work, call));
+    const ports = { ring: this.#ring, context: this.#context, recorder: this.#recorder };
+    return trackWrite(this.#ring, new Revert(ports, id, call).run());
   }
 
   /**
@@ -210,14 +197,6 @@ export class History extends Resource {
         "this browser's pending edits have no entries yet, and were not committed in time";
       throw new CollectionError('timeout', text);
     });
-  }
-
-  /** A cascade also reaches collections that only other pages declare. */
-  async #changeIn(tx: StoreTransaction, stored: StoredChange): Promise<OwnChange> {
-    const context = await this.#context.use(rows => (rows as RingBackend).other(stored.of));
-    const present = await useIn(context, tx)(rows => rows.get(stored.id));
-    const rows = await currentRows(stored, context.validator, present);
-    return { stored, current: { context, id: stored.id, ...rows } };
   }
 }
 

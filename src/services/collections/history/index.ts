@@ -1,4 +1,5 @@
 export { history, type History } from './history.ts';
+export { RevertError } from './revert-error.ts';
 export type {
   HistoryChange,
   HistoryEntry,

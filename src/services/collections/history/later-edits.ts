@@ -1,45 +1,79 @@
 import type { Tabring } from '../../../index.ts';
-import { CollectionError } from '../model/errors.ts';
+import { groupsOf } from '../model/values/groups.ts';
 import { fieldsOf, rowName, type RowChange } from '../support/row-changes.ts';
 import type { StoreCallOptions } from '../support/store.ts';
 import type { StoredChange } from './changes.ts';
-import { ENTRY, ID_LENGTH, POINTER, prefixOf, scan, shardOf, wholeEntry } from './entries.ts';
+import {
+  ENTRY,
+  ID_LENGTH,
+  POINTER,
+  prefixOf,
+  publicIdOf,
+  scan,
+  shardOf,
+  wholeEntry,
+} from './entries.ts';
 import type { StoredEntry } from './entries.ts';
 
 /** Each row's list costs a read of every shard. A read costs about as much as this many keys in its answer. */
 const KEYS_PER_READ = 20;
 
-/** A change of the entry that is to be reverted, as it is stored and in this page's version. */
-export type OwnChange = { readonly stored: StoredChange; readonly current: RowChange };
+/** A change of the entry that is to be reverted. */
+export interface OwnChange {
+  readonly stored: StoredChange;
+  /** An id of the time of its commit. */
+  readonly commit: string;
+  /** The same change in this page's version. */
+  readonly current?: RowChange;
+}
+
+interface Search {
+  /** The entry that is to be reverted. */
+  readonly id: string;
+  readonly changes: readonly OwnChange[];
+  /** Earlier reverts of that entry have done a part of the work, and are not in the way. */
+  readonly isResuming: boolean;
+}
+
+interface LaterEdit {
+  /** The own change that it overlaps. */
+  readonly stored: StoredChange;
+  readonly later: { readonly id: string; readonly partId: string };
+}
 
 /**
- * Throws `changed` if a later entry that has not been taken back has changed the same field, or the same row as a whole.
+ * Finds the newest entry that has not been taken back, and has since changed the same field, or the same row as a whole.
  * The rows cannot show that when the later edit has set the same values again.
  *
- * The transaction of the revert must have read the rows before. An edit that this check misses then makes it conflict.
+ * If the transaction of the revert has read the rows before, an edit that this search misses makes it conflict.
  */
-export async function checkLaterEdits(
+export async function findLaterEdit(
   store: Tabring,
-  { id, changes }: { readonly id: string; readonly changes: readonly OwnChange[] },
+  { id, changes, isResuming }: Search,
   options: StoreCallOptions,
-): Promise<void> {
-  const byRow = new Map(changes.map(one => [rowName(one.stored.of, one.stored.id), one]));
+): Promise<LaterEdit | null> {
+  const byRow = groupsOf(changes, ({ stored }) => rowName(stored.of, stored.id));
   const reverted = new Set<string | undefined>();
-  for (const [laterId, entry] of await laterEntries(store, id, changes, options)) {
-    if (reverted.has(laterId)) continue;
+
+  for (const [partId, entry] of await laterEntries(store, id, changes, options)) {
+    const laterId = publicIdOf(partId);
+    // A tab of 0.8.0 reverts the parts of a step one by one.
+    if (reverted.has(laterId) || reverted.has(partId)) continue;
     reverted.add(entry.reverts);
     // A revert and its entry leave nothing. That of an earlier entry is an edit like any other.
     if (entry.reverts !== undefined && entry.reverts > id) continue;
-    for (const later of entry.changes) {
-      const own = byRow.get(rowName(later.of, later.id));
-      if (!own || !overlaps(own, later)) continue;
-      const row = `the row ${JSON.stringify(later.id)} of ${later.of}`;
-      throw new CollectionError(
-        'changed',
-        `${row} has been changed since, by the entry ${laterId}`,
-      );
+    if (entry.reverts === id && isResuming) continue;
+
+    // An edit during an import has a greater id than the import, but may have come before the import reached its row.
+    const commit = entry.commit ?? partId;
+    for (const change of entry.changes) {
+      const own = byRow
+        .get(rowName(change.of, change.id))
+        ?.find(one => one.commit < commit && overlaps(one, change));
+      if (own) return { stored: own.stored, later: { id: laterId, partId } };
     }
   }
+  return null;
 }
 
 /** The entries of these rows after this one, newest first. */
@@ -63,7 +97,7 @@ async function laterEntries(
         const key = list.prefix + rest;
         const row = key.slice(0, -ID_LENGTH);
         const laterId = key.slice(-ID_LENGTH);
-        if (laterId > id && rows.has(row)) ids.add(laterId);
+        if (laterId > id && publicIdOf(laterId) !== id && rows.has(row)) ids.add(laterId);
       }
     }),
   );
@@ -79,7 +113,7 @@ function overlaps({ stored, current }: OwnChange, later: StoredChange): boolean 
   if (!stored.before || !stored.after || !later.before || !later.after) return true;
   const fields = new Set([
     ...Object.keys({ ...stored.before, ...stored.after }),
-    ...fieldsOf(current),
+    ...(current ? fieldsOf(current) : []),
   ]);
   return Object.keys({ ...later.before, ...later.after }).some(field => fields.has(field));
 }

@@ -1,17 +1,17 @@
-import type { Environment, Tabring, Transaction, Value } from '../../../index.ts';
+import type { Environment, Tabring, Transaction } from '../../../index.ts';
 import { forLaterWrite } from '../../../kit/before-commit.ts';
 import {
-  blindPut,
-  LARGE_ITEMS_MAX,
-  LARGE_VALUE_BYTES_MAX,
+  passingItem,
   setCommitHook,
   type CommitHook,
-  type CommitItem,
   type ReadyRun,
 } from '../../../kit/commit-hook.ts';
-import { codeOf, isVaultFull } from '../../../kit/errors.ts';
+import { isVaultFull } from '../../../kit/errors.ts';
+import { upkeepRuns } from '../../../kit/transactions.ts';
 import { onAbort } from '../../../kit/waiting.ts';
+import { writesOf as openWritesOf } from '../../../kit/writes.ts';
 import { checks, limitOf } from '../model/errors.ts';
+import { sizeOf } from '../model/values/value-size.ts';
 import type { OperationContext } from '../ring/operation-context.ts';
 import { reportLasting } from '../support/environment.ts';
 import {
@@ -23,20 +23,18 @@ import {
   type Signature,
 } from '../support/row-changes.ts';
 import { leftSignal, type StoreTransaction } from '../support/store.ts';
-import { briefChange, storedChange, type StoredChange } from './changes.ts';
+import { storedChange, type StoredChange } from './changes.ts';
 import { HistoryClock } from './clock.ts';
-import { DOUBT, keyCountOf, putEntry, shardOf, type StoredEntry } from './entries.ts';
+import { bytesOfItems, writesOf, type Detail, type Draft, type Writes } from './entry-writes.ts';
+import { Room, wantsShortEntry, type Demand } from './room.ts';
+import { Step } from './step.ts';
 import type { HistoryOptions } from './types.ts';
 import { Upkeep } from './upkeep.ts';
 
 const AUTHOR_CHARS_MAX = 200;
 
-/** A larger entry would take most of a shard. */
-const ENTRY_KEYS_MAX = 4_000;
-const BRIEF_ROWS_MAX = 20;
-
-/** A full disk takes a deletion only if its transaction writes no more. */
-const FULL_DISK_BYTES_MAX = 16 * 1024;
+/** Beside its rows, an edit writes about so much: the copies of small rows in indexes, and a receipt of the outbox. */
+const BOOKKEEPING_BYTES = 4_096;
 
 /** One call of `history`. */
 export interface User {
@@ -46,34 +44,33 @@ export interface User {
 }
 
 /** What an entry has besides its changes. Without `by`, this page is the author. */
-interface Edit extends Pick<StoredEntry, 'action' | 'reverts'> {
+interface Edit extends Pick<Draft, 'action' | 'reverts' | 'isUnfinished'> {
   readonly by?: Signature;
 }
 
 /** One edit of a transaction, with the net change of each row. A null `edit` is upkeep. */
-interface Part {
+interface Notes {
   readonly edit: Edit | null;
   readonly rows: Map<string, RowChange & { readonly isCascade: boolean }>;
 }
 
-type Draft = Edit & { readonly changes: readonly StoredChange[] };
-type Detail = 'whole' | 'brief' | 'none';
-type Writes = { readonly ids: string[]; readonly items: CommitItem[] };
-
 /**
  * Notes the changes of rows in each transaction of a ring, and adds their entries to its commit.
  *
- * The entries never make a commit fail. If the ring lacks room, old entries go. If that does not help, the commit is
- * repeated with entries that have no values, and then without any.
+ * If the ring refuses a commit for its size, `Room` decides whether other entries give way. If they do not, the commit is
+ * repeated with short entries, and then without any. Only a full vault refuses an edit that adds data for good.
  */
 export class Recorder implements Historian, CommitHook {
   readonly keepMs: number;
   readonly #ring: Tabring;
   readonly #clock: HistoryClock;
-  readonly #upkeep: Upkeep;
+  readonly #room: Room;
   readonly #stopped = new AbortController();
   readonly #unhook: () => void;
-  readonly #parts = new WeakMap<StoreTransaction, Part[]>();
+  readonly #notes = new WeakMap<StoreTransaction, Notes[]>();
+  /** By the object that stands for their call. */
+  readonly #steps = new WeakMap<object, Step>();
+  readonly #stepOf = new WeakMap<StoreTransaction, Step>();
   /** The open handles. The last one with an author names it. */
   readonly #users: User[] = [];
 
@@ -85,13 +82,15 @@ export class Recorder implements Historian, CommitHook {
     this.keepMs = keepMs;
     const stopListening = onAbort(leftSignal(ring), () => this.#stopped.abort());
     onAbort(signal, stopListening);
-    this.#upkeep = new Upkeep({
+    this.#room = new Room(ring, signal);
+    const upkeep = new Upkeep({
       ring,
       clock,
       keepMs,
       signal,
       environment: () => this.#environment,
     });
+    upkeep.start();
     this.#unhook = setCommitHook(ring, this);
     historians.set(ring, this);
   }
@@ -127,7 +126,13 @@ export class Recorder implements Historian, CommitHook {
   }
 
   beginEdit(tx: StoreTransaction, edit: Edit | null): void {
-    this.#parts.set(tx, [...(this.#parts.get(tx) ?? []), { edit, rows: new Map() }]);
+    this.#notes.set(tx, [...(this.#notes.get(tx) ?? []), { edit, rows: new Map() }]);
+  }
+
+  join(tx: StoreTransaction, call: object): void {
+    const step = this.#steps.get(call) ?? new Step(this.#clock);
+    this.#steps.set(call, step);
+    this.#stepOf.set(tx, step);
   }
 
   note(given: StoreTransaction, change: RowChange, root?: string): void {
@@ -136,38 +141,88 @@ export class Recorder implements Historian, CommitHook {
     const isRecorded = this.#users.some(
       ({ names }) => names.has(context.name) || names.has(root ?? ''),
     );
-    if (isRecorded && !this.#parts.has(tx)) this.beginEdit(tx, {});
-    const part = this.#parts.get(tx)?.at(-1);
+    if (isRecorded && !this.#notes.has(tx)) this.beginEdit(tx, {});
+    const notes = this.#notes.get(tx)?.at(-1);
     // A revert brings back rows of cascades, and its own revert must find them.
-    if (!part?.edit || !(isRecorded || part.edit.reverts)) return;
+    if (!notes?.edit || !(isRecorded || notes.edit.reverts)) return;
     // Copies, as the caller may write to what it has given or is given.
     const { before, after } = structuredClone({ before: change.before, after: change.after });
-    const first = part.rows.get(nameOf(change)) ?? { before, isCascade: root !== undefined };
-    part.rows.set(nameOf(change), { ...first, context, id, after });
+    const first = notes.rows.get(nameOf(change)) ?? { before, isCascade: root !== undefined };
+    notes.rows.set(nameOf(change), { ...first, context, id, after });
   }
 
   hasWrites(tx: Transaction): boolean {
-    return this.#parts.has(tx);
+    // A shared commit passes no hook, so nothing would make room for it.
+    return this.#notes.has(tx) || this.#room.mayBeFull;
   }
 
   async commit(run: ReadyRun): Promise<boolean> {
-    const drafts = await Promise.race([this.#draftsOf(run.tx), run.givenUp]);
-    let detail: Detail = 'whole';
-    let round = 0;
+    const { tx, givenUp } = run;
+    const drafts = await Promise.race([this.#draftsOf(tx), givenUp]);
+    const step = this.#stepOf.get(tx);
+    const demand = {
+      step,
+      round: 0,
+      evictionCount: this.#room.evictionCount,
+      onProgress: run.renew,
+    };
+    const isDiskFull = (): boolean => this.#ring.snapshot().store.isFull;
+    let detail: Detail | 'none' = 'whole';
+    let isPassing = false;
+
+    // A full vault refuses new rows, but may admit any other edit without a word.
+    const mayBeAdmitted = drafts.some(({ changes }) => changes.some(({ before }) => before));
+    if (mayBeAdmitted && this.#room.mayBeFull) {
+      const making = this.#orFalse(this.#room.makeAhead(demand));
+      if (await Promise.race([making, givenUp])) detail = 'thrifty';
+    }
+
     for (;;) {
-      const writes = this.#writesOf(detail === 'none' ? [] : drafts, detail, run);
+      const writes: Writes =
+        detail === 'none'
+          ? { ids: [], items: [], isShort: true }
+          : writesOf(drafts, { run, clock: this.#clock, step, detail, isDiskFull });
+      demand.evictionCount = this.#room.evictionCount;
       try {
-        const isCommitted = await run.commit(writes.items);
-        if (isCommitted && writes.ids.length > 0) this.#upkeep.onRecorded();
+        const isCommitted = await run.commit([
+          ...writes.items,
+          ...(isPassing ? [passingItem()] : []),
+        ]);
+        if (isCommitted && step && writes.ids.length > 0) {
+          step.hasPart = true;
+          step.isShort ||= writes.isShort;
+        }
         return isCommitted;
       } catch (error) {
         // A refusal names a limit, and has written nothing.
         if (!limitOf(error)) throw error;
-        if (await Promise.race([this.#makeRoom(error, writes, round++), run.givenUp])) continue;
+        if (await Promise.race([this.#makeRoomFor(tx, error, writes, demand), givenUp])) continue;
         if (writes.ids.length === 0) throw error;
-        detail = detail === 'whole' && !isVaultFull(error) ? 'brief' : 'none';
+
+        if (!isVaultFull(error)) {
+          detail = detail === 'short' ? 'none' : 'short';
+          continue;
+        }
+
+        // Without a history, the vault would admit an edit that adds no data. So its entry must not stop it.
+        const replacedBytes = this.#replacedBytes(tx);
+        if (replacedBytes === null) throw error;
+        if (isPassing || run.byteCount > replacedBytes + BOOKKEEPING_BYTES) detail = 'none';
+        else if (wantsShortEntry(error)) detail = 'thrifty';
+        isPassing = detail !== 'none';
       }
     }
+  }
+
+  async makeRoom(refusal: unknown): Promise<boolean> {
+    if (!isVaultFull(refusal) || !this.#isApplicationWriting) return false;
+    const demand = { round: 0, evictionCount: this.#room.evictionCount };
+    return this.#orFalse(this.#room.makeInVault(refusal, demand));
+  }
+
+  /** Whether a call of the application that writes is under way, such as `ring.put` or the `send` of a queue. */
+  get #isApplicationWriting(): boolean {
+    return (openWritesOf(this.#ring)?.ends.size ?? 0) > 0;
   }
 
   get #environment(): Environment {
@@ -175,8 +230,8 @@ export class Recorder implements Historian, CommitHook {
   }
 
   async #draftsOf(tx: Transaction): Promise<Draft[]> {
-    const drafts: Draft[] = [];
-    for (const { edit, rows } of this.#parts.get(tx) ?? []) {
+    const drafts: (Edit & Pick<Draft, 'changes'>)[] = [];
+    for (const { edit, rows } of this.#notes.get(tx) ?? []) {
       const changes: StoredChange[] = [];
       for (const row of [...rows.values()].sort((a, b) => +a.isCascade - +b.isCascade)) {
         // The stored schema also has the files of a collection that this page does not declare.
@@ -187,73 +242,46 @@ export class Recorder implements Historian, CommitHook {
       if (changes.length > 0) drafts.push({ ...edit, changes });
     }
     if (drafts.length > 0) await this.#clock.ready();
-    return drafts;
+    return drafts.map(({ by = this.sign(), ...draft }) => ({ ...draft, by }));
   }
 
-  /** Each entry gets as much detail as the transaction has room for. */
-  #writesOf(drafts: readonly Draft[], detail: Detail, run: ReadyRun): Writes {
-    const writes: Writes = { ids: [], items: [] };
-    let { keyCount, byteCount } = run;
-    const fits = (items: readonly CommitItem[] | null): boolean => {
-      if (!items || keyCount + items.length > LARGE_ITEMS_MAX) return false;
-      const bytes = byteCount + bytesOf(items);
-      if (bytes <= FULL_DISK_BYTES_MAX) return true;
-      return bytes <= LARGE_VALUE_BYTES_MAX && !this.#ring.snapshot().store.isFull;
-    };
-    for (const { by: [author, savedMs] = this.sign(), changes, ...names } of drafts) {
-      const { id, timeMs, isSure } = this.#clock.nextId();
-      const atMs = Math.min(Math.max(savedMs, 0), this.#clock.now());
-      const head = { by: author, agoMs: Math.round(timeMs - atMs), ...names };
-      const doubt = isSure ? null : -Math.abs(this.#clock.shared.now());
-      let items = detail === 'whole' ? itemsOf(id, { ...head, changes }, doubt) : null;
-      if (!fits(items)) {
-        const first = changes.slice(0, BRIEF_ROWS_MAX).map(briefChange);
-        items = itemsOf(id, { ...head, changes: first, count: changes.length }, doubt);
+  /** The former size of the recorded rows. Null if one of them is new, or has grown. */
+  #replacedBytes(tx: Transaction): number | null {
+    let bytes = 0;
+    for (const { rows } of this.#notes.get(tx) ?? []) {
+      for (const { before = null, after = null } of rows.values()) {
+        if (sizeOf(after) > sizeOf(before)) return null;
+        bytes += sizeOf(before);
       }
-      if (!items || !fits(items)) continue;
-      writes.ids.push(id);
-      writes.items.push(...items);
-      keyCount += items.length;
-      byteCount += bytesOf(items);
     }
-    return writes;
+    return bytes;
   }
 
-  /** Whether entries have gone, so that the refused commit may fit now. */
-  async #makeRoom(refusal: unknown, { ids, items }: Writes, round: number): Promise<boolean> {
-    const bytes = items.reduce((sum, { key }) => sum + key.length, bytesOf(items));
+  /** Whether entries have given way, so that the refused commit may fit now. */
+  async #makeRoomFor(
+    tx: Transaction,
+    refusal: unknown,
+    { ids, items }: Writes,
+    demand: Demand,
+  ): Promise<boolean> {
+    if (!isVaultFull(refusal)) {
+      const bytes = items.reduce((sum, { key }) => sum + key.length, bytesOfItems(items));
+      return this.#orFalse(this.#room.makeInShards(ids, { bytes, keyCount: items.length }, demand));
+    }
+
+    // An edit from an outbox has notes. The library's own writes also happen in a visit that only reads.
+    const isEdit = this.#notes.get(tx)?.some(({ edit }) => edit !== null);
+    if (upkeepRuns.has(tx) || !(isEdit || this.#isApplicationWriting)) return false;
+    return this.#orFalse(this.#room.makeInVault(refusal, demand));
+  }
+
+  /** A failure to make room must not replace the outcome of the write. */
+  async #orFalse(making: Promise<boolean>): Promise<boolean> {
     try {
-      // A full partition of the application must not cost the history.
-      const helps =
-        isVaultFull(refusal) || (await this.#upkeep.lacksRoom(ids, items.length, bytes));
-      return helps && (await this.#upkeep.evict(round));
+      return await making;
     } catch (error) {
       reportLasting(this.#environment, error);
       return false;
     }
   }
-}
-
-/** Null if the entry is too large or too deeply nested. */
-function itemsOf(id: string, entry: StoredEntry, doubt: number | null): CommitItem[] | null {
-  if (keyCountOf(entry) > ENTRY_KEYS_MAX) return null;
-  const items = new Map<string, CommitItem>();
-  const partition = (name: string) => ({
-    put(sortKey: string, value: Value): void {
-      const item = blindPut(name, sortKey, value);
-      items.set(item.key, item);
-    },
-  });
-  try {
-    putEntry({ partition }, [id, entry]);
-  } catch (error) {
-    if (codeOf(error) === 'invalid-argument') return null;
-    throw error;
-  }
-  if (doubt !== null) partition(shardOf(id)).put(DOUBT + id, doubt);
-  return [...items.values()];
-}
-
-function bytesOf(items: readonly CommitItem[]): number {
-  return items.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
 }

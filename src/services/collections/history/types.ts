@@ -35,9 +35,9 @@ export interface HistoryChange {
   readonly isCascade: boolean;
 }
 
-/** One committed edit. */
+/** One committed edit. An import, an `insertAll` or the deletion of a query is one edit, however often it commits. */
 export interface HistoryEntry {
-  /** Later commits have greater ids. */
+  /** Later edits have greater ids. An edit with several commits has the place of its first one. */
   readonly id: string;
   /** Empty if the page has named none. For a client's edit, the id of its person. */
   readonly author: string;
@@ -47,11 +47,13 @@ export interface HistoryEntry {
   readonly action: string | null;
   /** The id of the entry that this one has taken back, or null. */
   readonly reverts: string | null;
+  /** Set if this is the revert of a large import, and has not taken all of it back. Reverting the import again does the rest. */
+  readonly isPartial?: true;
   /** One for each row. Those of cascades come last. */
   readonly changes: readonly HistoryChange[];
-  /** The number of changed rows. An edit that was too large lists only the first 20, without their values. */
+  /** The number of changed rows. An entry that was shortened for room lists only some of them, without their values. */
   readonly rowCount: number;
-  /** False if the edit was too large, or one of its rows was erased. */
+  /** False if the entry was shortened, or one of its rows was erased. */
   readonly canRevert: boolean;
 }
 
@@ -60,6 +62,11 @@ export interface HistoryPage {
   readonly entries: readonly HistoryEntry[];
   /** The cursor to pass as `after` for the next page; null on the last page. */
   readonly end: string | null;
+  /**
+   * Set if older entries were dropped for room, and would not have expired yet: the time of the newest of them, in
+   * milliseconds since the epoch.
+   */
+  readonly droppedUntilMs?: number;
 }
 
 interface EntrySelection {

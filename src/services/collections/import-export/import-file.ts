@@ -123,6 +123,7 @@ async function write<Row, Input>(
   { options, pacer }: Job,
 ): Promise<void> {
   const { replace = false } = options;
+  const common = { ...bulkOptions(options), replace, validate: false, partOf: parts };
   let written = 0;
   for (const { rows: part, isAtomic } of parts) {
     const before = written;
@@ -133,7 +134,7 @@ async function write<Row, Input>(
     try {
       await pacer.pause();
       const rows = part.map(({ row }) => row as Input);
-      const terms = { ...bulkOptions(options), replace, validate: false, onProgress, isAtomic };
+      const terms = { ...common, onProgress, isAtomic };
       await collection.insertAll(rows, terms);
     } catch (cause) {
       const line = part[written - before]?.line;

@@ -12,7 +12,7 @@ import { codeOf, CodedError } from '../../../kit/errors.ts';
  * - `overlap`: the row's interval overlaps that of another row, against `noOverlap`.
  * - `referenced`: the row cannot be deleted, because another row refers to it.
  * - `changed`: undo, redo or `revert` would overwrite a later change.
- * - `irreversible`: the history lacks values of the entry to revert, because it was too large or a row was erased.
+ * - `irreversible`: the history lacks values of the entry to revert, because it was shortened or a row was erased.
  * - `outdated`: another `version` of the page has replaced a field that this write or query needs, or the gateway does
  *   not know a field of the row.
  * - `timeout`: the call's `timeoutMs` expired while it waited for other work of this tab, such as earlier writes.
@@ -44,16 +44,26 @@ export type CollectionErrorCode =
   | 'invalid-file'
   | 'busy';
 
+/** The row that a write could not change, and the row that is in its way, if that is another one. */
+export interface RefusedRows {
+  readonly id: string | number;
+  readonly other?: string | number;
+  /** The collection of `other`, if that is another one. */
+  readonly collection?: string;
+}
+
 interface Details {
   readonly cause?: unknown;
   readonly limit?: CodedError['limit'];
   /** See `hintOf`. */
   readonly hint?: string | undefined;
+  /** See `rowsOf`. */
+  readonly rows?: RefusedRows;
   readonly position?: number;
   readonly line?: number;
 }
 
-const hints = /* @__PURE__ */ new WeakMap<object, string>();
+const allDetails = /* @__PURE__ */ new WeakMap<object, Details>();
 
 /** The error class of collections. Branch on `code`; `message` is for people and may change. */
 export class CollectionError extends CodedError<CollectionErrorCode> {
@@ -67,7 +77,7 @@ export class CollectionError extends CodedError<CollectionErrorCode> {
     this.name = 'CollectionError';
     this.position = details.position ?? null;
     this.line = details.line ?? null;
-    if (details.hint !== undefined) hints.set(this, details.hint);
+    allDetails.set(this, details);
   }
 }
 
@@ -82,7 +92,12 @@ export function limitOf(error: unknown): CodedError['limit'] {
 
 /** The part of an error's message that quotes no stored value, so that a gateway may pass it on. */
 export function hintOf(error: unknown): string | undefined {
-  return hints.get(error as object);
+  return allDetails.get(error as object)?.hint;
+}
+
+/** The rows of `changed`, the `duplicate` of a unique value, `overlap`, `referenced`, or the `not-found` of a missing parent. */
+export function rowsOf(error: unknown): RefusedRows | undefined {
+  return allDetails.get(error as object)?.rows;
 }
 
 export function aborted(cause: unknown): CollectionError {

@@ -105,10 +105,10 @@ function checkLength(key: string, what: string): string {
 export function duplicateValue(
   index: IndexDeclaration,
   row: StoredRow,
-  other: RowId,
+  rows: { readonly id: RowId; readonly other: RowId },
 ): CollectionError {
   const folded = withFolded([index], row);
   const fields = index.fields.map(field => `${field} ${JSON.stringify(folded[field])}`).join(', ');
-  const text = `${fields} must be unique, but the row ${JSON.stringify(other)} already has it`;
-  return new CollectionError('duplicate', text);
+  const text = `${fields} must be unique, but the row ${JSON.stringify(rows.other)} already has it`;
+  return new CollectionError('duplicate', text, { rows });
 }

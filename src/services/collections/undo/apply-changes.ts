@@ -1,5 +1,6 @@
 import { asService } from '../../../kit/transactions.ts';
 import { visible } from '../model/schema/row-validator.ts';
+import { groupsOf } from '../model/values/groups.ts';
 import { isSameValue } from '../model/values/same-value.ts';
 import { fieldsOf, nameOf, replayChanges, type RowChange } from '../support/row-changes.ts';
 import { useIn } from '../support/row-steps.ts';
@@ -29,12 +30,11 @@ export async function applyChangesIn(
 }
 
 async function isDone(tx: StoreTransaction, changes: readonly RowChange[]): Promise<boolean> {
-  const last = new Map(changes.map(change => [nameOf(change), change]));
   const rows = await Promise.all(
-    Array.from(last.values(), async ({ context, id, after }) => {
+    Array.from(groupsOf(changes, nameOf).values(), async own => {
+      const { context, id, after } = own.at(-1) as RowChange;
       const found = await useIn(context, tx)(rows => rows.get(id));
       if (!found || !after) return found === after;
-      const own = changes.filter(change => nameOf(change) === nameOf({ context, id }));
       const fields = own.flatMap(change =>
         change.before && change.after
           ? fieldsOf(change)

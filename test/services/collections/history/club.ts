@@ -78,6 +78,12 @@ export async function linesOf(log: History): Promise<string[]> {
   });
 }
 
+/** The stored entries as a tab of 0.8.0 lists them, for which each part of an import is one. */
+export async function storedIdsOf(ring: Tabring): Promise<string[]> {
+  const keys = (await storedOf(ring)).map(row => (JSON.parse(row) as [string])[0]);
+  return keys.flatMap(key => (key.startsWith('e') ? key.slice(1) : [])).sort();
+}
+
 /** All that the history has stored, and its pins. */
 export async function storedOf(ring: Tabring): Promise<string[]> {
   const read = async (name: string) => (await ring.partition(name).range({ limit: 1_000 })).entries;

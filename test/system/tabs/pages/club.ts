@@ -1,7 +1,7 @@
 import { Tabring, type JoinOptions } from '../../../../src/index.ts';
 import { RingHistory } from '../../../../src/services/collections/elements/ring-history/index.ts';
 import { history } from '../../../../src/services/collections/history/index.ts';
-import { collection, outbox } from '../../../../src/services/collections/index.ts';
+import { collection, importFile, outbox } from '../../../../src/services/collections/index.ts';
 import { openFiles } from '../../../../src/services/files/index.ts';
 
 /* A club's page: events with a photo, their sign-ups, and the history of both. */
@@ -21,6 +21,7 @@ async function openClub(options: JoinOptions, author: string): Promise<void> {
     events,
     signups,
     log,
+    importFile,
     box: outbox(ring),
     files: await openFiles(ring),
   });

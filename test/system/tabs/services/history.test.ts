@@ -61,4 +61,46 @@ describe('the history', () => {
       await entries.last().getByRole('button', { name: 'Take back' }).click();
       await entries.last().getByRole('alert').getByText('Other items refer to it.').waitFor();
     }));
+
+  it('shows an import as one line, takes it back, and says when entries were dropped for room', () =>
+    withBrowser(
+      { signaling: [...NO_GRACE.signaling, '--vault-size', '256KiB'] },
+      async (browser, lab) => {
+        const ann = await visit(browser, lab, 'Ann');
+        const entries = ann.page.getByRole('listitem');
+        const lines = Array.from({ length: 100 }, (_, at) => `${at},Race ${at}`);
+        await run(ann, `importFile(events, ${JSON.stringify(['id,title', ...lines].join('\n'))})`);
+        const imported = entries.filter({ hasText: /Added “Race \d+”, with 99 more items/ });
+        await imported.waitFor();
+        assert.equal(await entries.count(), 1);
+
+        await run(ann, `events.update('70', { title: 'Regatta' }).then(() => box.flush())`);
+        await imported.getByRole('button').click();
+        const refusal = /“Race 70” has been changed again since. .*: Changed “Regatta” \(Ann, /;
+        await imported.getByRole('alert').filter({ hasText: refusal }).waitFor();
+
+        const renamed = entries.filter({ hasText: 'Race 70 → Regatta' });
+        await renamed.getByRole('button').click();
+        await renamed.getByText('Taken back').waitFor();
+        await imported.getByRole('button').click();
+        await imported.getByText('Taken back', { exact: true }).waitFor();
+        assert.equal(await run(ann, `events.where({}).count({ consistency: 'linearizable' })`), 0);
+        assert.equal(await entries.count(), 4);
+
+        const notice = ann.page.getByText('Earlier changes were removed to make room.');
+        assert.equal(await notice.count(), 0);
+        await run(
+          ann,
+          `(async () => {
+          for (let count = 0; count < 15; count++) {
+            await events.put({ id: 'poster', scan: crypto.getRandomValues(new Uint8Array(10_000)) });
+            await box.flush();
+          }
+        })()`,
+        );
+        await notice.waitFor();
+        assert.equal(await imported.count(), 0);
+        assert.deepEqual(await run(ann, 'box.state.rejected'), []);
+      },
+    ));
 });

@@ -36,6 +36,7 @@ export const styles = css`
 
   small,
   .byline,
+  .dropped,
   .state {
     color: var(--_muted);
     font-size: 0.9em;
@@ -69,6 +70,11 @@ export const styles = css`
 
   button[aria-disabled='true'] {
     cursor: progress;
+  }
+
+  ol + .dropped {
+    padding-block-start: 0.6em;
+    border-block-start: 1px solid var(--_line);
   }
 
   ol + button {

@@ -8,7 +8,7 @@ import { Translator } from '../../../../elements/texts/translator.ts';
 import { codeOf } from '../../../../kit/errors.ts';
 import type { History, HistoryEntry, HistoryPage, HistoryRow } from '../../history/index.ts';
 import { styles } from './ring-history.styles.ts';
-import { describeEntry, describeFailure, isolated } from './words.ts';
+import { authorOf, describeEntry, describeFailure, describeRefusal } from './words.ts';
 
 const FIRST_SIZE = 20;
 const SIZE_MAX = 100_000;
@@ -22,6 +22,9 @@ export type DescribeEntry = (entry: HistoryEntry) => string | TemplateResult | u
 /** How a press of an entry's button has ended. */
 type Attempt = 'running' | 'nothing' | { readonly error: unknown };
 
+/** How much of an entry has been taken back. `isBegun`: a part of a large import. */
+type Progress = { readonly isReverted: boolean; readonly isBegun: boolean };
+
 /**
  * Lists who has changed what, newest first, and lets the user take a change back.
  *
@@ -32,6 +35,7 @@ type Attempt = 'running' | 'nothing' | { readonly error: unknown };
  * @csspart revert - The button that takes it back.
  * @csspart notice - Why it was not taken back, or why the history cannot be read.
  * @csspart status - Says that the history is loading or empty.
+ * @csspart dropped - Says that earlier entries were dropped for room.
  * @csspart more - The button that shows earlier entries.
  */
 @customElement('ring-history')
@@ -85,13 +89,19 @@ export class RingHistory extends BaseElement {
     const page = this.#page;
     if (this.#failure) return this.#renderNotice(describeFailure(this.#failure.error, words));
     if (!this.#followed) return nothing;
+    const dropped = this.#renderDropped(page);
     if (!page?.entries[0]) {
+      if (dropped !== nothing) return dropped;
       const state = page ? 'empty' : this.#isWaiting ? 'waiting' : 'loading';
       return html`<p part="status" role="status">${words.text(`history.${state}`)}</p>`;
     }
     // A revert is newer than its entry, so it is listed too. It does not count if it was taken back itself.
     const reverted = new Set<string | null>();
-    for (const { id, reverts } of page.entries) if (!reverted.has(id)) reverted.add(reverts);
+    const begun = new Set<string | null>();
+    for (const { id, reverts, isPartial } of page.entries) {
+      if (!reverted.has(id)) (isPartial ? begun : reverted).add(reverts);
+    }
+
     const showMore = (): void => {
       this.#size = Math.min(2 * page.entries.length + FIRST_SIZE, SIZE_MAX);
       this.requestUpdate();
@@ -103,17 +113,30 @@ export class RingHistory extends BaseElement {
         ${repeat(
           page.entries,
           ({ id }) => id,
-          entry => this.#renderEntry(entry, reverted.has(entry.id)),
+          entry =>
+            this.#renderEntry(entry, {
+              isReverted: reverted.has(entry.id),
+              isBegun: begun.has(entry.id),
+            }),
         )}
       </ol>
-      ${page.end === null ? nothing : more}`;
+      ${page.end === null ? dropped : more}`;
   }
 
-  #renderEntry(entry: HistoryEntry, isReverted: boolean): TemplateResult {
+  #renderDropped(page: HistoryPage | undefined): TemplateResult | typeof nothing {
+    if (page?.droppedUntilMs === undefined) return nothing;
     const words = this.#words;
-    const { id, author, atMs, reverts, canRevert } = entry;
+    const text = words.text('history.dropped', { time: words.time(page.droppedUntilMs) });
+    return html`<p class="dropped" part="dropped">${text}</p>`;
+  }
+
+  #renderEntry(entry: HistoryEntry, { isReverted, isBegun }: Progress): TemplateResult {
+    const words = this.#words;
+    const { id, atMs, reverts, isPartial, canRevert } = entry;
     const attempt = this.#attempts.get(id);
     const state = isReverted ? 'reverted' : canRevert ? null : 'irreversible';
+    const label = isBegun ? 'history.revertRest' : 'history.revert';
+    const deed = isPartial ? 'history.isPartialRevert' : 'history.isRevert';
     const button = html`<button
       type="button"
       part="revert"
@@ -121,14 +144,14 @@ export class RingHistory extends BaseElement {
       aria-disabled=${attempt === 'running' ? 'true' : 'false'}
       @click=${() => this.#revert(id)}
     >
-      ${words.text(attempt === 'running' ? 'history.reverting' : 'history.revert')}
+      ${words.text(attempt === 'running' ? 'history.reverting' : label)}
     </button>`;
     return html`<li id="entry-${id}" part="entry" tabindex="-1">
       <div class="text" id="text-${id}">
         <p part="description">${this.#describe(entry)}</p>
         <p class="byline" part="byline">
-          <b>${author ? isolated(author) : words.text('history.anonymous')}</b>
-          ${reverts === null ? nothing : words.text('history.isRevert')} ·
+          <b>${authorOf(entry, words)}</b>
+          ${reverts === null ? nothing : words.text(deed)} ·
           <time datetime=${new Date(atMs).toISOString()}>${words.time(atMs)}</time>
         </p>
       </div>
@@ -141,7 +164,7 @@ export class RingHistory extends BaseElement {
     const words = this.#words;
     if (attempt === undefined || attempt === 'running') return nothing;
     if (attempt === 'nothing') return this.#renderNotice(words.text('history.nothing'));
-    const reason = describeFailure(attempt.error, words);
+    const reason = describeRefusal(attempt.error, words);
     if (codeOf(attempt.error) === 'outcome-unknown') return this.#renderNotice(reason);
     return this.#renderNotice(html`<strong>${words.text('history.refused')}</strong> ${reason}`);
   }

@@ -3,7 +3,7 @@ import type { historyTexts } from '../../../../elements/texts/history.ts';
 import type { Translator } from '../../../../elements/texts/translator.ts';
 import type { Value } from '../../../../index.ts';
 import { codeOf, messageOf, retryReasonOf } from '../../../../kit/errors.ts';
-import type { HistoryChange, HistoryEntry } from '../../history/index.ts';
+import type { HistoryChange, HistoryEntry, RevertError } from '../../history/index.ts';
 
 type Words = Translator<keyof typeof historyTexts>;
 
@@ -22,10 +22,23 @@ const EXPLAINED_CODES = [
   'overlap',
   'referenced',
   'store-full',
+  'unreachable',
 ] as const;
 
 /** What an entry has done to the row of `change`, and for an update how its fields have changed. */
 export function describeEntry(
+  entry: HistoryEntry,
+  change: HistoryChange,
+  words: Words,
+): TemplateResult {
+  const sentence = sentenceOf(entry, change, words);
+  const fields = change.type === 'update' ? Object.keys({ ...change.after, ...change.before }) : [];
+  const lines = fields.slice(0, FIELD_COUNT_MAX).map(field => describeField(change, field, words));
+  if (fields.length > FIELD_COUNT_MAX) lines.push(html`…`);
+  return html`${sentence} ${lines.map(line => html`<small>${line}</small> `)}`;
+}
+
+function sentenceOf(
   { reverts, rowCount }: HistoryEntry,
   change: HistoryChange,
   words: Words,
@@ -33,11 +46,11 @@ export function describeEntry(
   const verb = reverts !== null && change.type === 'insert' ? 'restore' : change.type;
   const own = html`${words.parts(`history.${verb}`, { row: nameOf(change, words) })}`;
   const count = rowCount - 1;
-  const sentence = count > 0 ? words.parts('history.others', { change: own, count }) : own;
-  const fields = change.type === 'update' ? Object.keys({ ...change.after, ...change.before }) : [];
-  const lines = fields.slice(0, FIELD_COUNT_MAX).map(field => describeField(change, field, words));
-  if (fields.length > FIELD_COUNT_MAX) lines.push(html`…`);
-  return html`${sentence} ${lines.map(line => html`<small>${line}</small> `)}`;
+  return count > 0 ? html`${words.parts('history.others', { change: own, count })}` : own;
+}
+
+export function authorOf({ author }: HistoryEntry, words: Words): TemplateResult | string {
+  return author ? isolated(author) : words.text('history.anonymous');
 }
 
 function nameOf(
@@ -73,13 +86,45 @@ function textOf(value: Value | undefined, words: Words): string | undefined {
 }
 
 /** A user's text, shortened. Its direction does not affect the sentence around it. */
-export function isolated(text: string): TemplateResult {
+function isolated(text: string): TemplateResult {
   return html`<bdi>${shortened(text)}</bdi>`;
 }
 
 function shortened(text: string): string {
   const start = Array.from(text.slice(0, 2 * CHARS_MAX + 1));
   return start.length > CHARS_MAX ? `${start.slice(0, CHARS_MAX).join('')}…` : text;
+}
+
+/** Why a revert has failed, with the row and the later entry if the error names them. */
+export function describeRefusal(error: unknown, words: Words): TemplateResult | string {
+  // A page that has translated only the shorter texts keeps them.
+  const hasTexts = words.prefer('history.later', 'history.changed') === 'history.later';
+  if (!namesRow(error) || !hasTexts) return describeFailure(error, words);
+
+  const { code, change, laterEntry } = error;
+  const row = nameOf(change, words);
+  const reason =
+    code === 'changed'
+      ? words.parts('history.rowChanged', { row })
+      : html`${describeFailure(error, words)} ${words.parts('history.rowAffected', { row })}`;
+
+  const ofSameRow = laterEntry?.changes.find(
+    ({ collection, id }) => collection === change.collection && id === change.id,
+  );
+  const laterChange = ofSameRow ?? laterEntry?.changes[0];
+  if (!laterEntry || !laterChange) return html`${reason}`;
+
+  const advice = words.parts('history.later', {
+    change: sentenceOf(laterEntry, laterChange, words),
+    author: authorOf(laterEntry, words),
+    time: words.time(laterEntry.atMs),
+  });
+  return html`${reason} ${advice}`;
+}
+
+/** Not `instanceof`, so that the element does not load the history's code. */
+function namesRow(error: unknown): error is RevertError {
+  return error instanceof Error && 'laterEntry' in error;
 }
 
 export function describeFailure(error: unknown, words: Words): string {

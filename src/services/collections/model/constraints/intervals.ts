@@ -112,5 +112,7 @@ export function* overlapsAmong<T extends Interval>(sorted: Iterable<T>): Generat
 export function overlapError(rule: IntervalRule, id: RowId, other: RowId): CollectionError {
   const rows = `the row ${JSON.stringify(id)} overlaps the row ${JSON.stringify(other)}`;
   const group = rule.equal.length > 0 ? `, with the same ${rule.equal.join(', ')}` : '';
-  return new CollectionError('overlap', `${rows} in [${rule.from}, ${rule.to})${group}`);
+  return new CollectionError('overlap', `${rows} in [${rule.from}, ${rule.to})${group}`, {
+    rows: { id, other },
+  });
 }

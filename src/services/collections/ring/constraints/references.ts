@@ -48,5 +48,8 @@ export function missingParent(
   { id, row }: NewRow,
 ): CollectionError {
   const subject = `the ${field} of the row ${JSON.stringify(id)} is ${JSON.stringify(row[field])}`;
-  return new CollectionError('not-found', `${subject}, but ${collection} has no such row`);
+  const rows = { id, other: row[field] as RowId, collection };
+  return new CollectionError('not-found', `${subject}, but ${collection} has no such row`, {
+    rows,
+  });
 }

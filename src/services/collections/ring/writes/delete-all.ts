@@ -3,6 +3,7 @@ import { asService } from '../../../../kit/transactions.ts';
 import { referencesOf } from '../../model/constraints/constraint.ts';
 import { inDependencyOrder } from '../../model/constraints/dependency-order.ts';
 import { rowKey, type NewRow, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import { historians } from '../../support/row-changes.ts';
 import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
 import { KEYS_PER_CHECK } from '../constraints/checked-write.ts';
 import { deleteDependents, planDeletion, referrersOf } from '../constraints/deletion.ts';
@@ -90,9 +91,11 @@ async function deleteSome(
   context: OperationContext,
   tx: StoreTransaction,
   rows: readonly NewRow[],
-  { matches }: Deletion,
+  deletion: Deletion,
 ): Promise<number> {
   const { layout } = context;
+  const { matches } = deletion;
+  historians.get(layout.store)?.join(tx, deletion);
   try {
     await prepareRows(layout, tx, rows);
     const ids = new Set<RowId>();

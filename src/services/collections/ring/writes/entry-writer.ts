@@ -143,7 +143,7 @@ async function planPut(
   const other = (value as IndexEntry | undefined)?.id ?? id;
   if (other === id) return () => run.put(key, entry);
   if (checking === 'later') return NOTHING;
-  const error = duplicateValue(index, row, other);
+  const error = duplicateValue(index, row, { id, other });
   duplicates.set(error, { index, id, row, other });
   throw error;
 }

@@ -12,6 +12,7 @@ import type { OperationContext } from '../operation-context.ts';
 import { makeRoomForAll, planRow, type PlannedRow } from './planned-row.ts';
 import { prepareRows, type RowChange } from './row-writer.ts';
 import { groupedByRuns } from '../runs/scattered-rows.ts';
+import { historians } from '../../support/row-changes.ts';
 import { bulkOptions, type StoreCallOptions, type StoreTransaction } from '../../support/store.ts';
 import { newCreation } from '../../model/values/creation.ts';
 import { checkedAtEnd } from '../../support/last-checks.ts';
@@ -46,6 +47,8 @@ export interface InsertAllOptions extends StoreCallOptions {
 export interface BulkInsertOptions extends InsertAllOptions {
   /** Writes all rows in one transaction, and checks the constraints at its end. */
   readonly isAtomic?: boolean;
+  /** Calls with the same object share one entry of the history. Without it, each call has its own. */
+  readonly partOf?: object;
 }
 
 interface Job extends OperationContext {
@@ -133,7 +136,7 @@ async function addInOrder(batches: Batches, rows: readonly PlannedRow[], job: Jo
     await batches.add(keys, async onProgress => {
       for (const key of keys) job.onWrite(key);
       // A single row may be larger than a batch, and gains nothing from one.
-      if (keys.length > 1 && (await insertIfNew(job, schema, batch, bulkOptions(options)))) return;
+      if (keys.length > 1 && (await insertIfNew(job, schema, batch, options))) return;
       await writeEach(batch.rows, job, onProgress);
     });
     if (isConstrained(job)) await batches.end();
@@ -183,6 +186,7 @@ async function writeRows(job: Job, tx: StoreTransaction, rows: readonly NewRow[]
   const { layout, validator, guard, options } = job;
   const { replace = false, isAtomic: isDeferred = false } = options;
   const [{ id: first }] = rows as [NewRow];
+  historians.get(layout.store)?.join(tx, options.partOf ?? options);
   await guard(tx, layout.rows.runOf(tx, rowKey(first)), bulkOptions(options));
   await prepareRows(layout, tx, rows);
   if (!isDeferred) await prepareChecks(job, tx, rows);

@@ -7,7 +7,7 @@ import type { OperationContext } from '../operation-context.ts';
 import type { Entry, PlannedRow } from './planned-row.ts';
 import { isWithin } from '../runs/run-directory.ts';
 import { historians } from '../../support/row-changes.ts';
-import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
+import { bulkOptions, type StoreCallOptions, type StoreTransaction } from '../../support/store.ts';
 import { append } from '../../model/values/groups.ts';
 import { isEnforced } from '../constraints/row-checks.ts';
 
@@ -71,9 +71,10 @@ export async function insertIfNew(
   context: OperationContext,
   schema: SchemaRecord,
   { rows, runs }: RowBatch,
-  options: StoreCallOptions,
+  given: StoreCallOptions & { readonly partOf?: object },
 ): Promise<boolean> {
   const { layout, guard } = context;
+  const options = bulkOptions(given);
   const isRepeated = [...runs.values()].some(
     entries => new Set(entries.map(({ key }) => key)).size < entries.length,
   );
@@ -111,6 +112,7 @@ export async function insertIfNew(
       // The tab has moved to a network that keeps the rows elsewhere.
       if ((await layout.schema(1)).rows !== schema.rows) tx.abort(NOT_AS_PLANNED);
       const historian = historians.get(layout.store);
+      historian?.join(tx, given.partOf ?? given);
       for (const { id, row } of rows) {
         historian?.note(tx, { context, id, before: undefined, after: row });
       }

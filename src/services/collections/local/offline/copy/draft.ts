@@ -242,7 +242,7 @@ export class DraftRun {
     const { id, after } = change;
     for (const { slot, index } of after ? table.uniquesOf(id, after) : []) {
       const owner = (this.#read(table, slot) ?? id) as RowId;
-      if (after && owner !== id) throw duplicateValue(index, after, owner);
+      if (after && owner !== id) throw duplicateValue(index, after, { id, other: owner });
     }
     checkLocalOverlaps(this.#filter, change);
   }
