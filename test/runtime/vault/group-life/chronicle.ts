@@ -22,7 +22,7 @@ export class Chronicle {
   readonly counts = { historyReads: 0, checkedEntries: 0 };
   readonly #parts: Parts;
   readonly #pages = new WeakMap<Book, { readonly log: History; doneCount: number }>();
-  /** Until then the vault was full, so the entries of earlier edits may have been evicted. */
+  /** Until then the vault was at its own quota, so the entries of earlier edits may have given way. */
   #fullUntilMs = -1;
 
   constructor(parts: Parts) {
@@ -32,7 +32,7 @@ export class Chronicle {
 
   #open({ name }: Tab, page: Book): void {
     const { group, ledger } = this.#parts;
-    const isFull = group.log.dataBytesMax < 2 ** 26;
+    const isFull = group.log.quotaBytes < 2 ** 26;
     this.#fullUntilMs = isFull ? Infinity : Math.min(this.#fullUntilMs, group.sim.nowMs);
     const log = history(page.ring, { of: [page.entries, page.info], author: name });
     this.#pages.set(page, { log, doneCount: ledger.done.length });
@@ -55,7 +55,7 @@ export class Chronicle {
     const entries = await this.#check(log);
     const deletion = entries.find(({ changes }) => changes[0]!.type === 'delete');
     const { id, before } = deletion?.changes[0] ?? {};
-    if (!deletion || this.#parts.hasOldFolder || (await page.entries.get(id!))) return;
+    if (!deletion?.canRevert || this.#parts.hasOldFolder || (await page.entries.get(id!))) return;
     const outcome = await log.revert(deletion.id).catch(codeOf);
     const row = await page.entries.get(id!);
     if (row && row[page.field] === before?.[page.field]) return;
@@ -67,7 +67,8 @@ export class Chronicle {
     const { done } = ledger;
     const { entries } = await log.page({ size: 1_000 });
     if (hasOldFolder) return entries;
-    const found = entries.map(keyOfEntry);
+    // A shortened entry counts as lost.
+    const found = entries.filter(({ canRevert }) => canRevert).map(keyOfEntry);
     const sinceMs = Math.max(this.#fullUntilMs, group.sim.nowMs - KEEP_MS);
     const due = done.filter(edit => this.#isDue(edit, sinceMs)).map(keyOfEdit);
     const possible = [...ledger.possible.map(keyOfEdit), 'Ann insert kitty'];

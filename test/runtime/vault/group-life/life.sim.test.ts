@@ -15,7 +15,13 @@ describe('the life of a group', function () {
       const { violations, counts } = await runLife(seed, { visitCount, without });
       expect(violations).to.eql([]);
       expect(counts).to.include({ newLinks: 1 });
-      for (const name of ['committed', 'rejected', 'offlineStarts', 'checkedVisits']) {
+      for (const name of [
+        'committed',
+        'rejected',
+        'offlineStarts',
+        'checkedVisits',
+        'lowDiskVisits',
+      ]) {
         expect(counts[name], name).to.be.above(0);
       }
     });

@@ -4,7 +4,8 @@
  * 1. Each saved edit commits once, or is shown as rejected.
  * 2. Each visit reads the rows, deletes one, and makes an edit. If it is undisturbed, neither the read nor the deletion
  *    is refused, and a patient visitor gets all three answers.
- * 3. At the end all devices show the same, and each photo opens on a new one.
+ * 3. Each committed edit has its entry in the history, until it expires or the vault's own quota is met.
+ * 4. At the end all devices show the same, and each photo opens on a new one.
  *
  * A new feature of such pages adds an ingredient here.
  */
@@ -41,6 +42,7 @@ export const INGREDIENTS = {
   schema: 'a new version of the page renames a field',
   secret: 'the link is changed',
   full: 'the vault is full for a while',
+  disk: "the server's disk runs low for a while",
   quota: 'the files are at their quota for a while',
 } as const;
 
@@ -86,7 +88,16 @@ class Life {
   /** When each browser was last offline. */
   readonly #offlineMs = new Map<string, number>();
   readonly #noQuota = { fromMs: Infinity, toMs: Infinity };
-  readonly #counts = { checkedVisits: 0, checkedWhileFull: 0, offlineStarts: 0, newLinks: 0 };
+  readonly #counts = {
+    checkedVisits: 0,
+    checkedWhileFull: 0,
+    offlineStarts: 0,
+    newLinks: 0,
+    lowDiskVisits: 0,
+  };
+  /** The server's disk is low for so many further meetings. */
+  #lowDiskMeetingCount = 0;
+  #quotaBytes = 2 ** 26;
   #backup: Backup | undefined;
   #oldFolder: OldFolder | undefined;
   #number = 0;
@@ -128,6 +139,13 @@ class Life {
     plan('quota', 'quota', 0.6, 0.8);
     plan('backup', 'restore', 0.1, 0.4);
     plan('restore', 'restore', 0.5, 0.9);
+
+    // Before and after the full vault, which may cost entries. Its own generator leaves the rest of the plan as it is.
+    const ofDisk = new Random(seed).fork().fork().fork();
+    if (this.#has('disk')) {
+      this.#plan.set('low disk', Math.floor(ofDisk.between(0.05, 0.15) * visitCount));
+      this.#plan.set('low disk again', Math.floor(ofDisk.between(0.8, 0.9) * visitCount));
+    }
   }
 
   async run(): Promise<StormReport> {
@@ -191,8 +209,14 @@ class Life {
   #applyPlan(): void {
     const { group } = this;
     if (this.#isDue('deploy')) group.version = 1;
-    if (this.#isDue('full')) group.log.dataBytesMax = 1_000;
-    if (this.#isDue('room')) group.log.dataBytesMax = 2 ** 26;
+    if (this.#isDue('full')) this.#quotaBytes = 1_000;
+    if (this.#isDue('room')) this.#quotaBytes = 2 ** 26;
+
+    if (this.#isDue('low disk') || this.#isDue('low disk again')) this.#lowDiskMeetingCount = 2;
+    const isDiskLow = this.#lowDiskMeetingCount-- > 0 && this.#number < this.#visitCount;
+    group.log.usualBytesMax = isDiskLow ? this.#quotaBytes : null;
+    group.log.dataBytesMax = isDiskLow ? 0 : this.#quotaBytes;
+
     if (this.#isDue('no quota')) {
       [group.log.files.bytesMax, this.#noQuota.fromMs] = [0, group.sim.nowMs];
     }
@@ -221,6 +245,7 @@ class Life {
     });
     await Promise.all([restart, ...visits]);
     this.#number += tabs.length;
+    if (this.group.log.dataBytesMax === 0) this.#counts.lowDiskVisits += tabs.length;
     if (this.#maybe('absence', 0.08)) await sim.sleep(random.between(40, 200) * DAY_MS);
     else if (this.#maybe('together', 0.2)) return sim.sleep(random.between(200, 5_000));
     if (this.#maybe('restarts', 0.5)) this.group.restartServer();
