@@ -1,6 +1,7 @@
 // Which entries give way when a vault lacks room, and which never do.
 import { expect } from 'chai';
-import type { Tabring } from '../../../../src/index.ts';
+import type { Tabring, Transaction } from '../../../../src/index.ts';
+import { asService, asUpkeep } from '../../../../src/kit/transactions.ts';
 import { VaultServer } from '../../../../src/runtime/vault/server/vault-server.ts';
 import { history, type HistoryPage } from '../../../../src/services/collections/history/index.ts';
 import { collection } from '../../../../src/services/collections/index.ts';
@@ -114,9 +115,12 @@ describe('the history under pressure from outside', () => {
       await home.night(ann.ring);
       home.sim.vault.log.dataBytesMax = 50_000;
 
-      // The new index is a write of the library, which the vault refuses at first.
       const bob = openPage(await home.open(), { byName: ['name'] });
-      await bob.ring.transaction(() => bob.rows.ready());
+      await bob.rows.ready();
+      // The library writes in such a visit too, also while a transaction of the application reads.
+      const claim = async (tx: Transaction) => tx.put('claim', true);
+      expect(await codeOf(asService(bob.ring).transaction(claim))).to.equal('store-full');
+      await bob.ring.transaction(() => asUpkeep(bob.ring).transaction(claim));
       await home.sim.sleep(60_000);
       expect(bob.ring.snapshot().vault).to.include({ status: 'full', quotaBytes: 50_000 });
       expect(await entriesOf(bob.log)).to.have.length(20);
