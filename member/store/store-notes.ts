@@ -22,7 +22,7 @@ export function readNotes(data: string): StoreNotes {
     existsSync(join(data, name)) ? readFileSync(join(data, name), 'utf8') : '';
   const [json = '', checksum] = read(NOTES).split('\n');
   const isIntact = json !== '' && checksum === String(crc32cOfText(json));
-  const parsed = v.safeParse(notesSchema, isIntact ? JSON.parse(json) : null);
+  const parsed = v.safeParse(notesSchema, isIntact ? JSON.parse(json) : null, { abortEarly: true });
   if (parsed.success) return parsed.output;
   return { browser: Number(/^\d+(?=\.)/.exec(read('Last Version')) ?? 0), reached: {} };
 }

@@ -101,7 +101,7 @@ export function greet(
     const onHello = (value: unknown): void => {
       const problem = protocolProblem(value);
       if (problem) return settle(problem.text, problem.code);
-      const parsed = v.safeParse(greeting, value);
+      const parsed = v.safeParse(greeting, value, { abortEarly: true });
       if (!parsed.success) return settle(STRANGER);
       if (parsed.output.network !== self.network) {
         return settle('the other side belongs to another network');
@@ -115,7 +115,7 @@ export function greet(
     link.onMessage = message => {
       const value = decode(message, GREETING_BYTES_MAX)?.value;
       if (!other || !secret) return onHello(value);
-      const parsed = v.safeParse(proving, value);
+      const parsed = v.safeParse(proving, value, { abortEarly: true });
       const said = saidBy(other, own, { fingerprints: swapped(link.fingerprints) });
       if (parsed.success && secret.isProof(said, parsed.output.proof)) return settle(other);
       settle('the other side does not know the secret, or the link is intercepted');
@@ -157,7 +157,7 @@ type Problem = { readonly code: TabringErrorCode; readonly text: string };
 
 /** Why there is no protocol that both sides speak; null if there is one. */
 function protocolProblem(hello: unknown): Problem | null {
-  const parsed = v.safeParse(anyGreeting, hello);
+  const parsed = v.safeParse(anyGreeting, hello, { abortEarly: true });
   if (!parsed.success) return { code: 'unreachable', text: STRANGER };
   const { protocol: newest, oldest = newest } = parsed.output;
   if (newest >= PROTOCOLS.oldest && oldest <= PROTOCOLS.newest) return null;

@@ -118,7 +118,7 @@ export class BlockReader {
 
 function parse(kind: Block['kind'], bytes: Uint8Array): Block | null {
   if (kind === 'data') return { kind, body: bytes };
-  const parsed = v.safeParse(BODIES[kind], decode(bytes)?.value);
+  const parsed = v.safeParse(BODIES[kind], decode(bytes)?.value, { abortEarly: true });
   return parsed.success ? ({ kind, body: parsed.output } as Block) : null;
 }
 

@@ -39,7 +39,9 @@ export class Keys {
     decrypter.addPassphrase(passphrase);
     // The library throws the same plain `Error` for a wrong passphrase and for foreign data.
     const text = await environment.external(decrypter.decrypt(sealed, 'text').catch(() => null));
-    return text === null ? null : new Keys(environment, v.parse(Secrets, JSON.parse(text)));
+    return text === null
+      ? null
+      : new Keys(environment, v.parse(Secrets, JSON.parse(text), { abortEarly: true }));
   }
 
   /** The keys as an `age` file for this passphrase. */

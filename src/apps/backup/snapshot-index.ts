@@ -48,7 +48,7 @@ export async function readStored(
 
 export function decodeIndex(bytes: Uint8Array): SnapshotIndex {
   try {
-    return v.parse(SnapshotIndex, decode(bytes));
+    return v.parse(SnapshotIndex, decode(bytes), { abortEarly: true });
   } catch (cause) {
     const text = "the snapshot's index is not valid, or was written by a later version of tabring";
     throw new BackupError('damaged', text, { cause });

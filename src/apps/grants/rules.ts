@@ -86,6 +86,6 @@ const EXPECTED = new Map<unknown, string>([
 ]);
 
 export function checkArgument(name: string, schema: v.GenericSchema, value: unknown): void {
-  if (v.safeParse(schema, value).success) return;
+  if (v.safeParse(schema, value, { abortEarly: true }).success) return;
   throw checks.refusal(name, EXPECTED.get(schema) ?? 'valid', value);
 }

@@ -64,7 +64,11 @@ export class Tokens {
       const isForHere = v.is(v.object({ aud: v.literal(this.#network) }), content);
       if (protectedHeader.typ !== typ || !protectedHeader.jwk || !isForHere) return null;
       const signer = await calculateJwkThumbprint(protectedHeader.jwk);
-      return { id: await idOf(token), signer, claims: v.parse(schema, content) };
+      return {
+        id: await idOf(token),
+        signer,
+        claims: v.parse(schema, content, { abortEarly: true }),
+      };
     } catch {
       return null; // Each step throws for a malformed token, and any member can store one.
     }

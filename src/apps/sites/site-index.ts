@@ -100,7 +100,9 @@ export async function addFolder(
 /** Reads the index of a version. Rejects with `damaged`, or as `Files.blob` does. */
 export async function readIndex(files: Files, id: FileId, wait: Wait): Promise<SiteIndex> {
   const blob = await files.blob(id, { to: INDEX_BYTES_MAX, ...wait });
-  const result = v.safeParse(INDEX, await files.ring.environment.external(blob.text()));
+  const result = v.safeParse(INDEX, await files.ring.environment.external(blob.text()), {
+    abortEarly: true,
+  });
   if (!result.success) throw new SitesError('damaged', `file ${id} is not the index of a site`);
   return new Map(result.output);
 }

@@ -64,7 +64,7 @@ export const valueBytes = v.custom<Uint8Array>(
 /** Makes the parser of a stored record. It returns null for a record that is not valid. */
 export function parserOf<T>(schema: v.GenericSchema<unknown, T>): (value: unknown) => T | null {
   return value => {
-    const parsed = v.safeParse(schema, value);
+    const parsed = v.safeParse(schema, value, { abortEarly: true });
     return parsed.success ? parsed.output : null;
   };
 }

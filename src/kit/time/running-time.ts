@@ -95,7 +95,9 @@ export class RunningTime {
 
   /** Null if the record is missing or damaged: the count begins again, which only delays deletions. */
   #read(): Stored | null {
-    return tryStorage(() => v.parse(recordSchema, JSON.parse(this.#shelf.read() ?? '')));
+    return tryStorage(() =>
+      v.parse(recordSchema, JSON.parse(this.#shelf.read() ?? ''), { abortEarly: true }),
+    );
   }
 }
 

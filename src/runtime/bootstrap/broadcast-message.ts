@@ -52,6 +52,6 @@ export function formatBroadcast(from: string, content: BroadcastContent): Broadc
 
 /** Parses a message; null for anything else. */
 export function parseBroadcast(received: unknown): BroadcastMessage | null {
-  const result = v.safeParse(messageSchema, received);
+  const result = v.safeParse(messageSchema, received, { abortEarly: true });
   return result.success ? result.output : null;
 }

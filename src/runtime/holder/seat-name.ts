@@ -24,7 +24,7 @@ export function parseSeatName(network: string, name: string): HolderCandidate | 
   const prefix = prefixOf(network);
   const text = name.slice(prefix.length);
   if (!name.startsWith(prefix) || text.includes('/')) return null;
-  const parsed = v.safeParse(shownSeat, text);
+  const parsed = v.safeParse(shownSeat, text, { abortEarly: true });
   return parsed.success ? parsed.output : null;
 }
 

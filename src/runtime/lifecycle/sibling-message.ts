@@ -17,6 +17,6 @@ export type SiblingMessage = v.InferOutput<typeof siblingMessage>;
 
 /** Parses a message; null for anything else. */
 export function parseSiblingMessage(data: unknown): SiblingMessage | null {
-  const parsed = v.safeParse(siblingMessage, data);
+  const parsed = v.safeParse(siblingMessage, data, { abortEarly: true });
   return parsed.success ? parsed.output : null;
 }

@@ -35,6 +35,6 @@ export type LocalMessage = v.InferOutput<typeof localMessage>;
 
 /** Parses a message; null for anything else. */
 export function parseLocalMessage(received: unknown): LocalMessage | null {
-  const parsed = v.safeParse(localMessage, received);
+  const parsed = v.safeParse(localMessage, received, { abortEarly: true });
   return parsed.success ? parsed.output : null;
 }

@@ -40,7 +40,7 @@ export function parseSignal(text: string): Signal | null {
 
 /** Copies the known fields of a signal, and drops the others. */
 function asSignal(signal: unknown): Signal | null {
-  const parsed = v.safeParse(signalSchema, signal);
+  const parsed = v.safeParse(signalSchema, signal, { abortEarly: true });
   return parsed.success ? parsed.output : null;
 }
 

@@ -23,7 +23,9 @@ export function pageKeyMemory(network: string): KeyMemory {
   const name = `${storagePrefixOf(network)}keys`;
   return {
     get remembered() {
-      return tryStorage(() => v.parse(remembered, JSON.parse(localStorage.getItem(name) ?? '')));
+      return tryStorage(() =>
+        v.parse(remembered, JSON.parse(localStorage.getItem(name) ?? ''), { abortEarly: true }),
+      );
     },
     set remembered(value) {
       try {

@@ -16,7 +16,7 @@ export function holdersKey(network: string): string {
 /** By lineage. Empty if the record is missing or damaged: another peer may then be elected, and copies the data. */
 export function readHolders(network: string): Map<string, PeerId> {
   const read = (): string => localStorage.getItem(holdersKey(network)) ?? '[]';
-  return new Map(tryStorage(() => v.parse(record, JSON.parse(read()))));
+  return new Map(tryStorage(() => v.parse(record, JSON.parse(read()), { abortEarly: true })));
 }
 
 export function isNamedHolder(network: string, peer: PeerId): boolean {

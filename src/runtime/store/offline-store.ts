@@ -21,7 +21,7 @@ export function offlineNameOf(network: string): string {
 /** Null if the mark is missing or damaged, or storage is blocked: `join` then waits for the ring. */
 export function readOfflineMark(network: string): OfflineMark | null {
   const read = (): string => localStorage.getItem(offlineNameOf(network)) ?? '';
-  return tryStorage(() => v.parse(markSchema, JSON.parse(read())));
+  return tryStorage(() => v.parse(markSchema, JSON.parse(read()), { abortEarly: true }));
 }
 
 export function writeOfflineMark(network: string, { id, isContinuation }: OfflineMark): void {

@@ -104,8 +104,8 @@ export function readStoreFile(bytes: Uint8Array): StoreFile {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (view.getUint32(body.length, true) !== crc32c(body)) throw invalid('is truncated or damaged');
   const [first, ...others] = parts(body.subarray(MAGIC.length + 1));
-  const head = v.safeParse(header, first);
-  const records = v.safeParse(v.array(record), others);
+  const head = v.safeParse(header, first, { abortEarly: true });
+  const records = v.safeParse(v.array(record), others, { abortEarly: true });
   if (!head.success || !records.success || head.output.recordCount !== records.output.length) {
     throw invalid('lacks the contents of a tabring peer export');
   }

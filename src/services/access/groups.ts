@@ -141,7 +141,7 @@ export class Groups {
   }
 
   #call(call: GroupCall, options: WaitOptions): Promise<Answer> {
-    const issue = v.safeParse(groupCallSchema, call).issues?.[0];
+    const issue = v.safeParse(groupCallSchema, call, { abortEarly: true }).issues?.[0];
     if (issue) throw checks.refusal(String(v.getDotPath(issue)), issue.message, issue.input);
     return this.#send(call, checks.wait(options));
   }

@@ -130,7 +130,7 @@ export class People {
   }
 
   #call(call: PeopleCall, options: WaitOptions): Promise<Answer> {
-    const issue = v.safeParse(peopleCallSchema, call).issues?.[0];
+    const issue = v.safeParse(peopleCallSchema, call, { abortEarly: true }).issues?.[0];
     if (issue) throw checks.refusal(String(v.getDotPath(issue)), issue.message, issue.input);
     return this.#send(call, checks.wait(options));
   }

@@ -37,6 +37,6 @@ export function describeIssue(root: string, issue: v.BaseIssue<unknown>): [strin
 
 /** Throws `invalid-argument` unless the input fits the schema. */
 export function checkArgument(root: string, schema: v.GenericSchema, input: unknown): void {
-  const { issues } = v.safeParse(schema, input);
+  const { issues } = v.safeParse(schema, input, { abortEarly: true });
   if (issues) throw invalid(describeIssue(root, issues[0])[1]);
 }

@@ -156,7 +156,7 @@ type Rows = typeof SCHEMAS;
 /** Validates a stored row; null if there is none. Throws `corrupt`. */
 export function parseRow<K extends keyof Rows>(kind: K, value: unknown): Valid<Rows[K]> | null {
   if (value === undefined) return null;
-  const result = v.safeParse(SCHEMAS[kind], value);
+  const result = v.safeParse(SCHEMAS[kind], value, { abortEarly: true });
   if (result.success) return result.output;
   const [issue] = result.issues;
   const text = `a stored ${kind} row is not valid: ${v.getDotPath(issue) ?? 'row'}: ${issue.message}`;
@@ -165,7 +165,7 @@ export function parseRow<K extends keyof Rows>(kind: K, value: unknown): Valid<R
 
 /** The part of a head that is sent to callers. */
 export function locationOf(from: Head | null): Location | null {
-  return from && v.parse(location, from);
+  return from && v.parse(location, from, { abortEarly: true });
 }
 
 /** Whether calls must wait. */

@@ -38,14 +38,17 @@ export class Trading {
   constructor(tab: Tab, load: () => number) {
     this.#tab = tab;
     const answer = (question: Value): Value => {
-      const { type, where } = v.parse(questionSchema, question);
+      const { type, where } = v.parse(questionSchema, question, { abortEarly: true });
       const { attributes } = tab.classes;
       const version = tab.classes.offered(type)?.version;
       if (version === undefined || !matches(attributes, where)) return [];
       return [{ peer: tab.ring.id, attributes, version, load: load() }];
     };
     const merge = (a: Value, b: Value): Value =>
-      [...v.parse(offersSchema, a), ...v.parse(offersSchema, b)]
+      [
+        ...v.parse(offersSchema, a, { abortEarly: true }),
+        ...v.parse(offersSchema, b, { abortEarly: true }),
+      ]
         .sort(byMerit)
         .slice(0, OFFER_COUNT);
     this.close = tab.ring.handle(HANDLER, answer, { merge });
@@ -57,7 +60,7 @@ export class Trading {
       { type, where },
       { ...options, timeoutMs, handler: HANDLER },
     );
-    return v.parse(offersSchema, answer);
+    return v.parse(offersSchema, answer, { abortEarly: true });
   }
 
   /**

@@ -31,7 +31,7 @@ export class Transport {
     this.close = ring.handle(
       HANDLER,
       async (payload: Value, from, { deadlineMs }): Promise<Value> => {
-        const request = v.safeParse(requestSchema, payload);
+        const request = v.safeParse(requestSchema, payload, { abortEarly: true });
         if (!request.success) return malformed('request', false);
         const answer = await handler(request.output, from, deadlineMs);
         return sizeOf(answer) <= ANSWER_BYTES_MAX
@@ -47,7 +47,9 @@ export class Transport {
     if (peer === this.#ring.id) return this.#sendHere(request, signal);
     try {
       const options = { handler: HANDLER, timeoutMs: REQUEST_TIMEOUT_MS, signal };
-      const answer = v.safeParse(answerSchema, await this.#ring.request(peer, request, options));
+      const answer = v.safeParse(answerSchema, await this.#ring.request(peer, request, options), {
+        abortEarly: true,
+      });
       return answer.success ? answer.output : malformed('answer', true);
     } catch (error) {
       const code = error instanceof TabringError ? error.code : null;

@@ -334,7 +334,7 @@ export function parsePlan(text: string): FaultPlan | string {
   } catch (error) {
     return messageOf(error);
   }
-  const result = v.safeParse(v.array(fault), json);
+  const result = v.safeParse(v.array(fault), json, { abortEarly: true });
   if (result.success) return [...result.output].sort((a, b) => a.atMs - b.atMs);
   const [issue] = result.issues;
   return `${v.getDotPath(issue) ?? 'plan'}: ${issue.message}`;

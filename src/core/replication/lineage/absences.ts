@@ -428,7 +428,7 @@ const parsedMarks = new WeakMap<Uint8Array, readonly MissingPeer[]>();
 function peersOfMark(mark: Uint8Array): readonly MissingPeer[] {
   let peers = parsedMarks.get(mark);
   if (!peers) {
-    const parsed = v.safeParse(missingPeers, decode(mark)?.value);
+    const parsed = v.safeParse(missingPeers, decode(mark)?.value, { abortEarly: true });
     peers = parsed.success ? parsed.output : [];
     parsedMarks.set(mark, peers);
   }

@@ -14,7 +14,7 @@ export const END_NOTICES_KEY = 'ended';
 const NOTICE_COUNT_MAX = 16;
 
 export function parseEndNotices(value: unknown): LineageMet[] {
-  const parsed = v.safeParse(v.array(lineageMet), value);
+  const parsed = v.safeParse(v.array(lineageMet), value, { abortEarly: true });
   return parsed.success ? parsed.output : [];
 }
 

@@ -34,7 +34,7 @@ const cleanRecord = v.object({ of: v.string(), repair: v.nullable(v.string()) })
  */
 export function cleanNote(of: Lineage, latest: Uint8Array | null, clean: Uint8Array | null): Note {
   const name = (latest && decode(latest)?.value) ?? null;
-  const known = v.safeParse(cleanRecord, clean && decode(clean)?.value);
+  const known = v.safeParse(cleanRecord, clean && decode(clean)?.value, { abortEarly: true });
   const repair = known.success && known.output.of === name ? known.output.repair : name;
   return { key: CLEAN_KEY, value: encode({ of: nameOf(of), repair }) };
 }
@@ -51,6 +51,6 @@ export function awaitedNote(awaited: readonly Lineage[]): Note {
 
 /** The lineages in the value of `AWAITED_KEY`. */
 export function awaitedIn(value: Uint8Array | null | undefined): Lineage[] {
-  const parsed = v.safeParse(v.array(lineage), value && decode(value)?.value);
+  const parsed = v.safeParse(v.array(lineage), value && decode(value)?.value, { abortEarly: true });
   return parsed.success ? parsed.output : [];
 }

@@ -214,7 +214,7 @@ export function parseText(text: string): TransactionId | null {
     incarnation: Number(incarnation),
     counter: Number(counter),
   };
-  const parsed = v.safeParse(transactionId, id);
+  const parsed = v.safeParse(transactionId, id, { abortEarly: true });
   return parsed.success ? parsed.output : null;
 }
 

@@ -55,9 +55,9 @@ export function packForgotten(slots: Forgotten): v.InferOutput<typeof forgotten>
 
 /** Parses the record of forgotten slots; null if it is not valid. */
 export function parseForgotten(value: unknown): Forgotten | null {
-  const bare = v.safeParse(slotRuns, value); // The format of earlier versions.
+  const bare = v.safeParse(slotRuns, value, { abortEarly: true }); // The format of earlier versions.
   if (bare.success) return new Map([...slotsOf(bare.output)].map(slot => [slot, null]));
-  const parsed = v.safeParse(forgotten, value);
+  const parsed = v.safeParse(forgotten, value, { abortEarly: true });
   if (!parsed.success) return null;
   return new Map(
     parsed.output.flatMap(({ slots, lastChosen }) =>
@@ -101,7 +101,7 @@ export function packBlock(records: Iterable<KeptRecord>): v.InferOutput<typeof b
 /** Parses the slots stored under this key; null if the record is not valid. */
 export function parseBlock(key: string, value: unknown): SlotRecord[] | null {
   const number = /^\d{1,4}$/.test(key) ? Number(key) : Number.NaN;
-  const parsed = v.safeParse(block, value);
+  const parsed = v.safeParse(block, value, { abortEarly: true });
   if (!parsed.success) return null;
   const records: SlotRecord[] = [];
   for (const { slots: runs, ...rest } of parsed.output) {

@@ -51,6 +51,6 @@ export function parseServerMessage(data: unknown): ServerMessage | null {
   } catch {
     return null;
   }
-  const result = v.safeParse(messageSchema, json);
+  const result = v.safeParse(messageSchema, json, { abortEarly: true });
   return result.success ? result.output : null;
 }

@@ -35,7 +35,7 @@ export type DiskRow = Readonly<v.InferOutput<typeof rowSchema>>;
 
 /** Null for a missing or malformed row. Such a disk is lost. */
 export function parseDiskRow(value: unknown): DiskRow | null {
-  const result = v.safeParse(rowSchema, value);
+  const result = v.safeParse(rowSchema, value, { abortEarly: true });
   return result.success ? result.output : null;
 }
 

@@ -44,7 +44,7 @@ export type DiskRequest = v.InferOutput<typeof requestSchema>;
 export type Answer = v.InferOutput<typeof answerSchema>;
 
 export function parseRequest(value: unknown): DiskRequest | null {
-  const result = v.safeParse(requestSchema, value);
+  const result = v.safeParse(requestSchema, value, { abortEarly: true });
   return result.success ? result.output : null;
 }
 

@@ -77,7 +77,7 @@ export class Note {
 
   async #read(): Promise<Content> {
     const { port, disk } = this.#context;
-    const stored = v.safeParse(noteSchema, await disk.readNote());
+    const stored = v.safeParse(noteSchema, await disk.readNote(), { abortEarly: true });
     if (stored.success) return stored.output;
     const scrubbedAt = port.time.now();
     return { lineage: port.lineage.id, unmerged: [], scrubbedAt, scrubbedId: '' };

@@ -35,7 +35,7 @@ export type Role = FileRecord['holders'][string];
 
 /** Null for a missing or malformed record. Holders enter such a file anew. */
 export function parseRecord(value: unknown): FileRecord | null {
-  const result = v.safeParse(recordSchema, value);
+  const result = v.safeParse(recordSchema, value, { abortEarly: true });
   return result.success ? result.output : null;
 }
 

@@ -26,7 +26,7 @@ export function validReports<Report extends object>(
   schema: v.GenericSchema<unknown, Report>,
 ): (Report & { readonly peer: PeerId })[] {
   return reports.flatMap(({ tab, report }) => {
-    const parsed = v.safeParse(schema, report);
+    const parsed = v.safeParse(schema, report, { abortEarly: true });
     return parsed.success ? [{ ...parsed.output, peer: tab }] : [];
   });
 }

@@ -33,7 +33,7 @@ export class TabProbe {
     this.#kit = kit;
     this.#space = space;
     const remove = kit.ring.handle(HANDLER, question => {
-      const peers = v.parse(QUESTION, question) as PeerId[] | null;
+      const peers = v.parse(QUESTION, question, { abortEarly: true }) as PeerId[] | null;
       return peers && this.#facts(peers);
     });
     kit.onClose(remove);
@@ -43,7 +43,9 @@ export class TabProbe {
   async ask(peer: PeerId, roundTripsTo: readonly PeerId[] = []): Promise<TabFacts | null> {
     if (peer === this.#kit.ring.id) return this.#facts(roundTripsTo);
     const timeoutMs = roundTripsTo.length > 0 ? 3 * PING_MS_MAX : PING_MS_MAX;
-    const parsed = v.safeParse(FACTS, await this.#request(peer, roundTripsTo, timeoutMs));
+    const parsed = v.safeParse(FACTS, await this.#request(peer, roundTripsTo, timeoutMs), {
+      abortEarly: true,
+    });
     return parsed.success ? parsed.output : null;
   }
 

@@ -79,7 +79,7 @@ export class Sections {
     }
     const section = applyPatch(base, own);
     const parse = <Output>(schema: v.GenericSchema<unknown, Output>): Output => {
-      const result = v.safeParse(schema, section);
+      const result = v.safeParse(schema, section, { abortEarly: true });
       if (result.success) return result.output;
       const [path, message] = describeIssue(name, result.issues[0]);
       throw new ManagementError('invalid-policy', message, { path });

@@ -48,7 +48,7 @@ export class LedgerCandidate {
     const { signal } = this.#parts.runtime;
     void this.#persist(signal, () => space.create(this.#ledger, byLibrary({ signal })));
     return ring.handle(HANDLERS.lease, (message: Value) => {
-      const sql = v.parse(leaseSchema, message);
+      const sql = v.parse(leaseSchema, message, { abortEarly: true });
       this.prompt();
       return sql === null ? null : (this.#rounds?.lease(sql) ?? null);
     });

@@ -50,11 +50,12 @@ export class Member {
   listen(): (() => void)[] {
     const { ring } = this.#parts;
     const onRound = (round: Value, from: PeerId): RoundAnswer =>
-      this.#onRound(v.parse(roundSchema, round), from);
-    const onClaim = (claim: Value): ClaimAnswer => this.#onClaim(v.parse(claimSchema, claim));
+      this.#onRound(v.parse(roundSchema, round, { abortEarly: true }), from);
+    const onClaim = (claim: Value): ClaimAnswer =>
+      this.#onClaim(v.parse(claimSchema, claim, { abortEarly: true }));
     const onCollect = (message: Value): Promise<PackedReports> => this.#onCollect(message);
     const onApply = (message: Value): Promise<null> =>
-      this.apply(v.parse(applySchema, message)).then(() => null);
+      this.apply(v.parse(applySchema, message, { abortEarly: true })).then(() => null);
     return [
       ring.handle(HANDLERS.round, onRound, { merge: mergeRoundAnswers }),
       ring.handle(HANDLERS.claim, onClaim, { merge: mergeClaimAnswers }),
@@ -125,7 +126,7 @@ export class Member {
 
   async #onCollect(message: Value): Promise<PackedReports> {
     const { ring, loops } = this.#parts;
-    const { loop, question } = v.parse(collectSchema, message);
+    const { loop, question } = v.parse(collectSchema, message, { abortEarly: true });
     const report = (await loops.get(loop).definition.of.report?.(question)) ?? null;
     return fitReports({ reports: report === null ? [] : [[ring.id, report]], isTruncated: false });
   }

@@ -21,7 +21,8 @@ function checked<T>(
   schema: v.GenericSchema<T>,
   merge: (a: T, b: T) => T,
 ): (a: Value, b: Value) => T {
-  return (a, b) => merge(v.parse(schema, a), v.parse(schema, b));
+  return (a, b) =>
+    merge(v.parse(schema, a, { abortEarly: true }), v.parse(schema, b, { abortEarly: true }));
 }
 
 export const mergeRoundAnswers = checked<RoundAnswer>(roundAnswerSchema, (a, b) => {

@@ -114,7 +114,9 @@ export class RingSite implements Site {
   }
 
   #obstacleIn(asked: AskResult): string | null {
-    const { blocker, isMerging, isMajorityMissing } = v.parse(claimAnswerSchema, asked.answer);
+    const { blocker, isMerging, isMajorityMissing } = v.parse(claimAnswerSchema, asked.answer, {
+      abortEarly: true,
+    });
     if (blocker !== null) return waitingFor(blocker);
     if (this.#isRepair) return null;
     if (isMerging) return 'two rings are merging';
@@ -140,7 +142,7 @@ export class RingSite implements Site {
     if (asked.answer === undefined) {
       throw new Error(`no tab reported: ${asked.failures[0]?.message}`);
     }
-    const { reports, isTruncated } = v.parse(reportsSchema, asked.answer);
+    const { reports, isTruncated } = v.parse(reportsSchema, asked.answer, { abortEarly: true });
     const listed = reports.map(([tab, report]) => ({ tab, report }));
     return { reports: listed, isTruncated, ...coverageOf(asked) };
   }

@@ -134,7 +134,9 @@ export class Rounds {
     const plans = [...this.#plans()];
     const options = { handler: HANDLERS.round, timeoutMs: ASK_TIMEOUT_MS, signal: this.#signal };
     const asked = await this.#ring.ask(this.#question(plans.map(([sql]) => sql)), options);
-    const { answers, wanted, isWatched } = v.parse(roundAnswerSchema, asked.answer);
+    const { answers, wanted, isWatched } = v.parse(roundAnswerSchema, asked.answer, {
+      abortEarly: true,
+    });
     this.#isWatched = isWatched;
     const evaluated = new Map<string, Evaluated>();
     for (const [at, [sql, plan]] of plans.entries()) {

@@ -114,7 +114,9 @@ function decode(bytes: Uint8Array): Message | null {
   if (bytes[0] === PIECE_TAG) return decodePiece(bytes);
   if (bytes[0] !== CONTROL_TAG) return null;
   try {
-    const result = v.safeParse(control, JSON.parse(new TextDecoder().decode(bytes.subarray(1))));
+    const result = v.safeParse(control, JSON.parse(new TextDecoder().decode(bytes.subarray(1))), {
+      abortEarly: true,
+    });
     return result.success ? result.output : null;
   } catch {
     return null; // Not JSON.

@@ -56,7 +56,7 @@ export const isBaseKey = (key: string): boolean => isOriginsKey(key) && key.incl
 export const isKeyTrail = (key: string): boolean => isOriginsKey(key) && key.includes('/trail/');
 
 export function parseCopyRecord(bytes: Uint8Array | null): CopyRecord | null {
-  const parsed = v.safeParse(record, bytes && decode(bytes)?.value);
+  const parsed = v.safeParse(record, bytes && decode(bytes)?.value, { abortEarly: true });
   return parsed.success ? parsed.output : null;
 }
 

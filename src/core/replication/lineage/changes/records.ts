@@ -63,7 +63,7 @@ export function deliveryNote(delivery: string, isWhole: boolean): Put {
 }
 
 export function parseRowRecord(bytes: Uint8Array | null): RowRecord | null {
-  const parsed = v.safeParse(rowRecord, bytes && decode(bytes)?.value);
+  const parsed = v.safeParse(rowRecord, bytes && decode(bytes)?.value, { abortEarly: true });
   return parsed.success ? parsed.output : null;
 }
 

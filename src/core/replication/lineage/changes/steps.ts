@@ -140,7 +140,7 @@ export function hasNewNumber(base: unknown, value: unknown): boolean {
 
 /** The trail in these bytes; an empty one if there is none. */
 export function readTrail(bytes: Uint8Array | null | undefined, subject: readonly string[]): Trail {
-  const parsed = v.safeParse(storedTrail, bytes && decode(bytes)?.value);
+  const parsed = v.safeParse(storedTrail, bytes && decode(bytes)?.value, { abortEarly: true });
   if (!parsed.success) {
     return { receipts: new Map(), steps: [], author: '', count: 0, subject, past: NO_PAST };
   }

@@ -95,7 +95,7 @@ function recordOf(
   stored: Value,
   entries: ReadonlyMap<string, Value>,
 ): RowRecord | null {
-  const parsed = v.safeParse(rowRecord, stored);
+  const parsed = v.safeParse(rowRecord, stored, { abortEarly: true });
   if (!parsed.success || sortKey.endsWith(VALUE_SUFFIX)) return null;
   const large = entries.get(sortKey + VALUE_SUFFIX);
   return large === undefined ? parsed.output : { ...parsed.output, after: encodeValue(large) };

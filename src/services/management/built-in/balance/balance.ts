@@ -73,7 +73,7 @@ export function startBalance(kit: Kit, interruptions: Interruptions): void {
       settleMs: 5_000,
       isPlacement: true,
       apply(command) {
-        const target = v.parse(COMMAND, command).position;
+        const target = v.parse(COMMAND, command, { abortEarly: true }).position;
         if (target !== ring.position) interruptions.start('balance', () => ring.relocate(target));
       },
     },

@@ -90,13 +90,13 @@ export function startReliability(kit: Kit, parts: Parts): void {
     label: 'tabs whose role should change',
     goal: { max: 0 },
     query: QUERY,
-    report: suspects => tab.report(v.parse(SUSPECTS, suspects)),
+    report: suspects => tab.report(v.parse(SUSPECTS, suspects, { abortEarly: true })),
     detect: context => detect(context, kit, settings()),
     analyse: ({ detail }) => (detail ? orderOf(detail) : null),
     actuator: {
       name: 'role',
       settleMs: 5_000,
-      apply: command => tab.apply(v.parse(COMMAND, command)),
+      apply: command => tab.apply(v.parse(COMMAND, command, { abortEarly: true })),
     },
   });
   kit.attributes(() => tab.news());

@@ -43,7 +43,7 @@ export interface Deployment {
 /** The valid descriptions in the value of the key. Others are of a later release, and are kept as they are. */
 export function descriptionsIn(value: Value | undefined): Stored[] {
   return listIn(value).flatMap(item => {
-    const parsed = v.safeParse(STORED, item);
+    const parsed = v.safeParse(STORED, item, { abortEarly: true });
     return parsed.success ? [parsed.output] : [];
   });
 }
@@ -110,7 +110,8 @@ export class Deployments {
     return asService(this.#ring).transaction(async tx => {
       const value = await tx.get(DEPLOYMENTS_KEY);
       const old = descriptionsIn(value).find(({ name }) => name === stored.name);
-      if (JSON.stringify(old) === JSON.stringify(v.parse(STORED, stored))) return;
+      if (JSON.stringify(old) === JSON.stringify(v.parse(STORED, stored, { abortEarly: true })))
+        return;
       for (const [name, { type, isReplaceable }] of Object.entries(stored.parts)) {
         const oldType = old && Object.hasOwn(old.parts, name) ? old.parts[name]?.type : type;
         if (oldType !== type && !isReplaceable) {

@@ -142,7 +142,7 @@ export function refuse(path: string, problem: string): never {
 
 /** Throws `invalid-argument`, with the path of the first error. */
 export function checkDescription(description: DeploymentDescription): Stored {
-  const parsed = v.safeParse(GIVEN, description);
+  const parsed = v.safeParse(GIVEN, description, { abortEarly: true });
   if (!parsed.success) refuse(v.getDotPath(parsed.issues[0]) ?? '', parsed.issues[0].message);
   const given = parsed.output;
   const parts = Object.entries(given.parts).map(

@@ -74,17 +74,19 @@ export function startRepair(kit: Kit, parts: Parts): void {
     everyMs: 1_000,
     label: 'differences from the descriptions',
     goal: { max: 0 },
-    report: types => knows(space, v.parse(v.array(v.string()), types)) || null,
+    report: types =>
+      knows(space, v.parse(v.array(v.string()), types, { abortEarly: true })) || null,
     detect: context => detector.detect(context, settings()),
     analyse: situation => analyse(situation, settings()),
     actuator: {
       name: 'architecture',
       settleMs: 500,
-      apply: (command, action) => apply(v.parse(COMMAND, command), action, parts),
+      apply: (command, action) =>
+        apply(v.parse(COMMAND, command, { abortEarly: true }), action, parts),
     },
   });
   const remove = kit.ring.handle(HANDLER, stored =>
-    examiner.examine(v.parse(STORED, stored), settings().auditMs),
+    examiner.examine(v.parse(STORED, stored, { abortEarly: true }), settings().auditMs),
   );
   kit.onClose(remove);
 }
@@ -145,7 +147,7 @@ class Detector {
       timeoutMs: EXAMINE_MS,
     });
     this.#mechanics.set(stored.name, mechanic);
-    return v.parse(v.array(FAULT), reply);
+    return v.parse(v.array(FAULT), reply, { abortEarly: true });
   }
 }
 
@@ -153,7 +155,7 @@ function analyse(
   { detail, memory }: Situation<Detail>,
   { forgetMs }: RepairSettings,
 ): Order<Command> | null {
-  const climbs = v.parse(v.fallback(CLIMBS, []), memory);
+  const climbs = v.parse(v.fallback(CLIMBS, []), memory, { abortEarly: true });
   const repair = nextRepair(detail.faults, climbs, { nowMs: detail.nowMs, forgetMs });
   if (!repair) return null;
   const { fault, step } = repair;
