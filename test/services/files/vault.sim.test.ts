@@ -338,4 +338,31 @@ describe('files in a vault', () => {
       expect(isSame(await bytesOf(files.read(id)), PHOTO)).to.equal(true);
     }),
   );
+
+  it(
+    'keeps the files if the removal is called before the server has answered',
+    inHome(async home => {
+      const { sim } = home;
+      const { id } = await leavePhoto(home);
+      const former = await home.open({ role: 'member' });
+      const tab = former.id;
+      await sim.sleep(5_000);
+      await home.night(former);
+      await home.open();
+      await sim.sleep(5_000);
+
+      // Bob's line from the server is busy for four seconds. His browser has data, so it joins the other tab meanwhile.
+      sim.vault.kbps.down = 8_000;
+      sim.vault.transmit(tab, 'down', 4_000_000);
+      const bob = await home.open({ role: 'member' }, former);
+      expect(bob.snapshot().vault).to.include({ status: 'starting', runner: null });
+
+      const code = await codeOf(bob.removeVault());
+      expect([code, blobsOf(home).size]).to.eql(['unreachable', BLOB_COUNT]);
+
+      const files = await openFiles(bob);
+      await bob.removeVault();
+      expect(isSame(await bytesOf(files.read(id)), PHOTO)).to.equal(true);
+    }),
+  );
 });
