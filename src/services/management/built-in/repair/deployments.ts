@@ -110,8 +110,9 @@ export class Deployments {
     return asService(this.#ring).transaction(async tx => {
       const value = await tx.get(DEPLOYMENTS_KEY);
       const old = descriptionsIn(value).find(({ name }) => name === stored.name);
-      if (JSON.stringify(old) === JSON.stringify(v.parse(STORED, stored, { abortEarly: true })))
-        return;
+      const parsed = v.parse(STORED, stored, { abortEarly: true });
+      if (JSON.stringify(old) === JSON.stringify(parsed)) return;
+
       for (const [name, { type, isReplaceable }] of Object.entries(stored.parts)) {
         const oldType = old && Object.hasOwn(old.parts, name) ? old.parts[name]?.type : type;
         if (oldType !== type && !isReplaceable) {
