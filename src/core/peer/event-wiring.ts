@@ -74,7 +74,10 @@ export function onEvent(modules: PeerModules, event: PeerEvent): void {
     case 'ring.succChanged':
       ring.onChanged(out);
       return fingers.wake(out);
+    case 'ring.mergeStarted':
+      return keeper?.parts.backoff.resumeRing(out);
     case 'ring.merged':
+      keeper?.parts.backoff.resumeRing(out);
       modules.directory.publish(out);
       return messaging.onMerged(out);
     case 'replica.changed':

@@ -1,5 +1,7 @@
 import type { Late, LateCode } from '../kernel/late.ts';
+import type { PeerId } from '../kernel/machine.ts';
 import type { RingState } from '../ring/ring-state.ts';
+import { Backoff } from './backoff.ts';
 import { ContentServer } from './content/content-server.ts';
 import { Copier } from './content/copier.ts';
 import { CopyServer } from './content/copy-server.ts';
@@ -26,6 +28,7 @@ import type {
   OnLineageConflict,
   PlacementPorts,
   ReplicaConfig,
+  ReplicaOut,
   ReplicaRouter,
   Whereabouts,
 } from './replica-contract.ts';
@@ -126,7 +129,8 @@ export class ReplicaModules {
 
     this.items = restored.items;
     this.placement = restored.items.placement;
-    this.readPost = new ReadPost(router, this.placement, whereabouts);
+    const isAbsent = (peer: PeerId): boolean => this.parts.backoff.isAbsent(peer);
+    this.readPost = new ReadPost(router, this.placement, whereabouts, isAbsent);
     const parts = this.#createParts(setup, records, restored);
     this.parts = parts;
 
@@ -209,6 +213,7 @@ export class ReplicaModules {
       config,
       locks,
       fences: new Fences(() => this.parts),
+      backoff: new Backoff({ ring, slots, router }, out => this.#onResumed(out)),
       holder: () => placing?.roster.holder ?? null,
       standby: () => this.standby,
       knownEnds: () => ports.knownEnds(),
@@ -224,6 +229,15 @@ export class ReplicaModules {
       doubt: (owner, out, sinceMs) => this.ownership.half.doubt(owner, out, sinceMs),
       need: (slot, out) => this.ownership.steward.orphans.need(slot, out),
     };
+  }
+
+  /** The pauses of `Backoff` have ended. Transactions notice that with their next tick. */
+  #onResumed(out: ReplicaOut): void {
+    this.quorums.resume(out);
+    this.observing.resume(out);
+    this.absences.onChanged(out);
+    this.standby?.wake(out);
+    this.ownership.wake(out);
   }
 
   /**

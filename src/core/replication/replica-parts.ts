@@ -1,6 +1,7 @@
 import type { PeerId } from '../kernel/machine.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import type { From } from '../routing/router.ts';
+import type { Backoff } from './backoff.ts';
 import type { ItemTable } from './content/item-table.ts';
 import type { LargeValues, ValueDisk } from './content/large-values.ts';
 import type { Version } from './content/version.ts';
@@ -52,6 +53,7 @@ export type ReplicaParts = {
   readonly post: OwnerPost<ReplicaRequest, ReplicaRouted>;
   readonly locks: LockTable;
   readonly fences: Fences;
+  readonly backoff: Backoff;
   readonly config: ReplicaConfig;
   /** The peer that holds the cells of this browser, if that is another one. */
   holder(): PeerId | null;

@@ -62,6 +62,8 @@ export type RequestOptions = {
   readonly via?: PeerId;
   /** False: the request is sent once, and then only waits for its answer or its deadline. */
   readonly hasRetries?: boolean;
+  /** Asked before each repetition. If it returns true, the request ends without an answer instead. */
+  readonly isFutile?: () => boolean;
   /** The request or its answer is on its way: a repetition is useless for this long. */
   readonly onMoving?: (forMs: number) => void;
   /** For modules: called before the null answer if the receiver's release does not know the request. */
@@ -127,6 +129,7 @@ type Request<Payload> = {
   readonly only: PeerId | null;
   readonly via: PeerId | null;
   readonly hasRetries: boolean;
+  readonly isFutile: RequestOptions['isFutile'];
   readonly onMoving: RequestOptions['onMoving'];
   readonly onAnswer: OnAnswer<Payload>;
   /** When it expires. */
@@ -286,6 +289,7 @@ export class Router<Payload> {
       only: options.only ?? null,
       via: options.via ?? null,
       hasRetries: options.hasRetries ?? true,
+      isFutile: options.isFutile,
       onMoving: options.onMoving,
       onAnswer,
       deadlineMs: out.now + options.timeoutMs,
@@ -581,7 +585,9 @@ export class Router<Payload> {
 
     // A copy, because a callback may make new requests.
     for (const [number, request] of [...this.#requests]) {
-      if (request.deadlineMs <= out.now) {
+      const isRepetitionDue = request.tries > 0 && request.dueMs <= out.now;
+      const isGivenUp = isRepetitionDue && request.isFutile?.() === true;
+      if (request.deadlineMs <= out.now || isGivenUp) {
         remember(this.#expired, number, request, EXPIRED_COUNT_MAX);
         this.#finish(number, request, null);
       } else if (request.dueMs <= out.now) {

@@ -19,6 +19,8 @@ type Known = {
   counter: number;
   failureCount: number;
   dueMs: number;
+  /** When the last ballot failed. */
+  failedMs: number;
   isLeading: boolean;
   /** `epochSum` when the last ballot began. */
   epochSum: number;
@@ -31,6 +33,15 @@ type Known = {
 export function epochSum({ replicas }: TransactionParts, { items }: Plan): number {
   const { slots, placement } = replicas;
   return items.reduce((sum, { key }) => sum + (slots.view(placement.slotOf(key))?.epoch ?? 0), 0);
+}
+
+/** Whether a request about the plan must not be repeated yet, because one of its slots is paused: see `Backoff`. */
+export function isTooEarly({ replicas }: TransactionParts, plan: Plan, sentMs: number): boolean {
+  const { backoff, placement } = replicas;
+  if (!backoff.isActive) return false;
+
+  const slots = plan.items.map(({ key }) => placement.slotOf(key));
+  return backoff.isTooEarly(sentMs, slots);
 }
 
 /** This peer's ballots in the transactions that it ends: one at a time, each above the last. */
@@ -46,7 +57,7 @@ export class Ballots {
   isFree(id: TransactionId, nowMs: number): boolean {
     const known = this.#known.get(textOf(id));
     if (!known) return true;
-    if (known.isLeading) return false;
+    if (known.isLeading || isTooEarly(this.#parts, known.plan, known.failedMs)) return false;
     return known.dueMs <= nowMs || known.epochSum !== epochSum(this.#parts, known.plan);
   }
 
@@ -57,6 +68,7 @@ export class Ballots {
       counter: 0,
       failureCount: 0,
       dueMs: 0,
+      failedMs: -Infinity,
       isLeading: false,
       epochSum: 0,
     };
@@ -77,6 +89,7 @@ export class Ballots {
     own.counter = Math.max(own.counter, highest);
     const growth = 2 ** Math.min(own.failureCount, PAUSE_GROWTH_MAX);
     own.failureCount += 1;
+    own.failedMs = out.now;
     own.dueMs = out.now + PAUSE_MS * growth * (0.5 + out.random());
   }
 

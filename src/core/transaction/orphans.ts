@@ -8,7 +8,7 @@ import {
   type TransactionId,
 } from '../replication/locks/plan.ts';
 import { distinctOwners } from '../replication/views/view.ts';
-import { epochSum } from './ballots.ts';
+import { epochSum, isTooEarly } from './ballots.ts';
 import { extraMsOf } from './large-plans.ts';
 import type { TransactionOut, TransactionParts } from './transaction-contract.ts';
 import type { TransactionRouted } from './transaction-message.ts';
@@ -46,7 +46,7 @@ type Ports = {
   settled(id: TransactionId): void;
 };
 
-type Resolving = { dueMs: number; count: number; readonly epochSum: number };
+type Resolving = { dueMs: number; askedMs: number; count: number; readonly epochSum: number };
 
 /**
  * Looks after transactions that have had locks or votes here for too long: asks their managers how they ended,
@@ -127,8 +127,11 @@ export class Orphans {
     const name = textOf(id);
     const known = this.#resolving.get(name);
     const sum = epochSum(this.#parts, plan);
-    const resolving = known?.epochSum === sum ? known : { dueMs: 0, count: 0, epochSum: sum };
+    const resolving =
+      known?.epochSum === sum ? known : { dueMs: 0, askedMs: -Infinity, count: 0, epochSum: sum };
     if (resolving.dueMs > out.now || this.#openCount >= RESOLVING_COUNT_MAX) return;
+    if (isTooEarly(this.#parts, plan, resolving.askedMs)) return;
+    resolving.askedMs = out.now;
     resolving.count += 1;
     const growth = 2 ** Math.min(resolving.count - 1, RESOLVE_GROWTH_MAX);
     resolving.dueMs = out.now + (part.outcome ? TIDY_MS : RESOLVE_MS * growth);

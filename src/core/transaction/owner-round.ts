@@ -67,8 +67,13 @@ export class OwnerRound {
     const missing = this.#of.items.filter(item => !this.#majorityOn(item));
     const keys = missing.map(item => this.#of.plan.items[item]?.key ?? '');
     const slots = new Set(keys.map(key => replicas.placement.slotOf(key)));
-    this.#openCount = slots.size;
-    for (const slot of slots) {
+
+    // A round without a majority proves nothing, and is repeated. So it may leave out the look-ups of paused slots.
+    const looked = [...slots].filter(slot => !replicas.backoff.isPaused(slot));
+    if (looked.length === 0) return this.#end(null);
+
+    this.#openCount = looked.length;
+    for (const slot of looked) {
       const untilMs = this.#out.now + config.requestTimeoutMs;
       finder.find(slot, replicas.slots.view(slot), untilMs, this.#out, () => {
         this.#openCount -= 1;
@@ -78,7 +83,7 @@ export class OwnerRound {
   }
 
   #ask(): void {
-    const { placement } = this.#parts.replicas;
+    const { placement, backoff } = this.#parts.replicas;
     const toAsk = new Map<PeerId, number>();
     for (const item of this.#of.items) {
       const view = this.#viewOf(item);
@@ -87,6 +92,7 @@ export class OwnerRound {
       view.owners.forEach((owner, replica) => {
         const name = `${view.epoch} ${item} ${owner}`;
         if (this.#asked.has(name)) return;
+        if (backoff.isPaused(slot) && backoff.isAbsent(owner)) return;
         this.#asked.add(name);
         toAsk.set(owner, placement.cell(slot, replica));
       });

@@ -183,6 +183,8 @@ export class Settler {
   }
 
   #isSilent(peer: PeerId, out: TransactionOut): boolean {
+    if (this.#parts.replicas.backoff.isAbsent(peer)) return true;
+
     const untilMs = this.#silent.get(peer)?.untilMs ?? 0;
     return untilMs > out.now && this.#parts.post.isGone(peer);
   }

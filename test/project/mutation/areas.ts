@@ -1,6 +1,7 @@
 import { accessArea } from './access.ts';
 import { alwaysOnArea } from './always-on.ts';
 import { attachmentGuardsArea, attachmentPinsArea, attachmentTransferArea } from './attachments.ts';
+import { backoffArea } from './backoff.ts';
 import { broadcastsArea } from './broadcasts.ts';
 import { bulkArea } from './bulk.ts';
 import { constraintsArea } from './constraints.ts';
@@ -90,6 +91,7 @@ export const AREAS: readonly Area[] = [
   observersArea,
   alwaysOnArea,
   phonesArea,
+  backoffArea,
   vaultArea,
   vaultForksArea,
   vaultStoreArea,

@@ -40,7 +40,8 @@ export class Repair {
       return;
     }
     const [source, asked] = first;
-    if (this.#parts.post.isSuspected(source)) return this.#next(rest, out);
+    const { post, backoff } = this.#parts;
+    if (post.isSuspected(source) || backoff.isAbsent(source)) return this.#next(rest, out);
     this.#copier.copy(source, asked, out, () => this.#next(rest, out), { isForItems: true });
   }
 }

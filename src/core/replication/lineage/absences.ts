@@ -1,16 +1,17 @@
 import * as v from 'valibot';
 import { Alarm } from '../../kernel/alarm.ts';
 import { decode } from '../../kernel/codec.ts';
-import { remember, type PeerId } from '../../kernel/machine.ts';
+import { anyOf, remember, type PeerId } from '../../kernel/machine.ts';
 import { isVaultPeer } from '../../kernel/vault-peer.ts';
 import type { Absence, ReplicaOut } from '../replica-contract.ts';
+import type { BlockedSlot } from '../backoff.ts';
 import { ViewGroups, type KeeperPorts, type ReplicaParts } from '../replica-parts.ts';
 import { slotsOf } from '../views/slot-runs.ts';
 import { holdingReplicas, learningReplicas, type Slot } from '../views/slot-table.ts';
 import type { View } from '../views/view.ts';
 import type { Acquaintances } from './acquaintances.ts';
 import type { LineageBlocked } from './lineage-message.ts';
-import type { Attendance, RollCall } from './roll-call.ts';
+import type { Attendance, RollCall, Search } from './roll-call.ts';
 import {
   MISSING_COUNT_MAX,
   missingPeers,
@@ -22,7 +23,7 @@ import {
 /** The delay of a check after a change; most slots that look blocked then are being changed. */
 const CHECK_MS = 1_000;
 
-/** The interval of checks while slots are blocked doubles up to this. */
+/** The interval of checks while slots are blocked doubles up to this. For paused slots, `Backoff` sets a longer one. */
 const CHECK_MS_MAX = 4_000;
 
 /** This page may close at any time, so the time for which it has seen a new browser is stored at this interval. */
@@ -140,6 +141,15 @@ export class Absences {
     this.#check.setIn(CHECK_MS, out);
   }
 
+  /** Peers have come or gone. They may know newer views of paused slots, or have a copy to continue from. */
+  onPeersChanged(out: ReplicaOut): void {
+    const { backoff } = this.#parts;
+    if (!backoff.isActive) return;
+
+    backoff.hurry();
+    this.#check.setIn(CHECK_MS, out);
+  }
+
   /** The link to the peer has ended or is silent. */
   onLost(peer: PeerId, out: ReplicaOut): void {
     this.#reached.delete(peer);
@@ -168,8 +178,11 @@ export class Absences {
   onRefused(slot: number, out: ReplicaOut): void {
     this.#wasRefused = true;
     this.#watched.add(slot);
-    for (const owner of this.#rollCall.ownersOf(slot)) this.#reached.delete(owner);
     this.#check.setIn(0, out);
+
+    // The failure is no news for a paused slot, and no roll call would follow to find its present owners again.
+    if (this.#parts.backoff.isPaused(slot)) return;
+    for (const owner of this.#rollCall.ownersOf(slot)) this.#reached.delete(owner);
   }
 
   /** A read has found its key unknown; `mark` is that of its slot. */
@@ -218,14 +231,37 @@ export class Absences {
     // If the senior's half does not succeed, no other event would follow.
     if (this.#isPassing()) this.#check.setIn(CHECK_MS, out);
     if (doubtful.length === 0) return this.#rest(out);
-    this.#isChecking = true;
-    this.#rollCall.start(doubtful, out, found => {
+
+    const { backoff } = this.#parts;
+    const areAllPaused = doubtful.every(slot => backoff.isPaused(slot));
+    if (areAllPaused && out.now < backoff.nextRollCallMs) {
+      return this.#check.setAt(backoff.nextRollCallMs, out);
+    }
+
+    const onDone = (found: Attendance): void => {
       this.#isChecking = false;
       this.#onChecked(doubtful, found, out);
-    });
+    };
+    this.#isChecking = true;
+    this.#rollCall.start(doubtful, out, onDone, this.#searchFor(doubtful, out));
+  }
+
+  /** One look-up and one neighbour stand for all paused slots: if they bring a newer view, all pauses end. */
+  #searchFor(doubtful: readonly number[], out: ReplicaOut): Search {
+    const { backoff, ring } = this.#parts;
+    const paused = doubtful.filter(slot => backoff.isPaused(slot));
+    if (paused.length === 0) return {};
+
+    const others = doubtful.filter(slot => !backoff.isPaused(slot));
+    const looked = [...others, anyOf(paused, out) ?? 0];
+    if (others.length > 0 || backoff.isHurried) return { looked };
+
+    const neighbour = anyOf(ring.successors, out);
+    return { looked, neighbours: neighbour ? [neighbour.peer] : [] };
   }
 
   #rest(out: ReplicaOut): void {
+    this.#parts.backoff.onRollCall([], false, out);
     this.#pauseMs = CHECK_MS;
     this.#wasRefused = false;
     this.#told.successors = '';
@@ -275,12 +311,35 @@ export class Absences {
         : placement.majority;
       if (replicas.size < neededCount) this.#unfilled.set(slot, epoch);
     }
-    this.#watched = new Set(this.#blockedAmong([...checked, ...this.#watched]).keys());
+    const blocks = this.#blockedAmong([...checked, ...this.#watched]);
+    this.#watched = new Set(blocks.keys());
     this.#report(out);
     if (this.#watched.size === 0) return this.#rest(out);
+    this.#tellBackoff(blocks, found, out);
     this.#tellSuccessors();
     this.#check.setIn(this.#pauseMs, out);
     this.#pauseMs = Math.min(2 * this.#pauseMs, CHECK_MS_MAX);
+  }
+
+  /** Reports the slots that only the return of a silent owner can help. The others may recover by their own retries. */
+  #tellBackoff(blocks: ReadonlyMap<number, Block>, found: Attendance, out: ReplicaOut): void {
+    const { backoff } = this.#parts;
+
+    const blocked: BlockedSlot[] = [];
+    let isFilling = false;
+    for (const [slot, { reason, peers, isPassing }] of blocks) {
+      // Without a view, the named peer is only a guess, which the roll call does not ask.
+      const hasView = this.#parts.slots.view(slot) !== null;
+      const isSilent = peers.length > 0 && (!hasView || peers.every(one => found.silent.has(one)));
+      if (reason !== 'majority' || isPassing || !isSilent) continue;
+
+      blocked.push({ slot, peers });
+      isFilling ||= !this.#hasTooFewOwners(slot) && !this.#starved.has(slot);
+    }
+    backoff.onRollCall(blocked, found.answered.size === 0, out);
+
+    // Present owners are still copying the data. Those of releases before 0.9.0 send no notice when they have it (wire).
+    if (isFilling) backoff.hurry();
   }
 
   /** Stores labels and times, and tells the page of changes. */

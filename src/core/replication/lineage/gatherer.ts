@@ -87,6 +87,9 @@ export class Gatherer {
 
   /** `isForGood`: a network that waits for a former one is gathered even if it is not blocked. */
   start(isForGood: boolean, onResult: (result: GatherResult) => void, out: ReplicaOut): void {
+    // A failed read will count as proof that a slot is blocked, so it must ask the absent owners, too.
+    this.#parts.backoff.resume(out);
+
     this.#isNeeded(isForGood, out, isNeeded => {
       if (!isNeeded) return onResult({ type: 'notBlocked' });
       const { missing } = this.#tools.absences.current;

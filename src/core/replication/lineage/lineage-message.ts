@@ -253,6 +253,16 @@ export const lineageBlocked = v.object({
 });
 
 /**
+ * Blocked slots may be available again, so the receiver ends its pauses: see `Backoff`. Passed on around the ring; not
+ * answered. Wire: unknown before 0.9.0, whose peers never pause.
+ */
+export const lineageResume = v.object({
+  type: v.literal('lineage.resume'),
+  /** Equal in all copies of one notice. */
+  notice: v.pipe(v.string(), v.maxLength(256)),
+});
+
+/**
  * For always-on peers of the network that stays; not answered. `conflicts`: keys of the merging network `of` that have
  * another value here. `isOver`: the merge is complete.
  */
@@ -296,7 +306,13 @@ const lineageSchemas = [
   lineageExchangeOk,
 ] as const;
 
-export const lineageRequests = [lineageMark, lineageSurvey, lineageBlocked, lineageReport] as const;
+export const lineageRequests = [
+  lineageMark,
+  lineageSurvey,
+  lineageBlocked,
+  lineageResume,
+  lineageReport,
+] as const;
 
 export const lineageAnswers = [lineageMarkOk, lineageSurveyOk] as const;
 

@@ -18,6 +18,14 @@ export type Attendance = {
   readonly holding: Map<number, { readonly epoch: number; readonly replicas: Set<number> }>;
 };
 
+/** Where a roll call searches for newer views, besides the owners. */
+export type Search = {
+  /** The slots that are looked up over the ring. Default: all of them. */
+  readonly looked?: readonly number[];
+  /** The other peers that are asked. Default: all successors. */
+  readonly neighbours?: readonly PeerId[];
+};
+
 /** Finds the latest reachable views of some slots, and which of their owners answer. It changes no view. */
 export class RollCall {
   readonly #parts: ReplicaParts;
@@ -34,7 +42,12 @@ export class RollCall {
     return known ? [...known.view.owners, ...(known.before?.owners ?? [])] : [];
   }
 
-  start(slots: readonly number[], out: ReplicaOut, onDone: (found: Attendance) => void): void {
+  start(
+    slots: readonly number[],
+    out: ReplicaOut,
+    onDone: (found: Attendance) => void,
+    { looked = slots, neighbours }: Search = {},
+  ): void {
     const { ring, config } = this.#parts;
     const found: Attendance = { answered: new Set(), silent: new Set(), holding: new Map() };
     const next = (round: number, others: readonly PeerId[], steps: Step[]): void => {
@@ -51,13 +64,13 @@ export class RollCall {
       onDone(found);
     };
     // All known owners may be gone: the neighbours, and the peers responsible for the cells, may know newer views.
-    const blocks = new Map(slots.map(slot => [Math.floor(slot / BLOCK_SLOTS), slot]));
+    const blocks = new Map(looked.map(slot => [Math.floor(slot / BLOCK_SLOTS), slot]));
     const untilMs = out.now + config.requestTimeoutMs;
     const finds = [...blocks.values()].map((slot): Step => {
       return go => this.#finder.find(slot, this.#parts.slots.view(slot), untilMs, out, go);
     });
-    const neighbours = ring.successors.map(({ peer }) => peer);
-    next(0, neighbours, ring.sizeEstimate > neighbours.length + 1 ? finds : []);
+    const successors = ring.successors.map(({ peer }) => peer);
+    next(0, neighbours ?? successors, ring.sizeEstimate > successors.length + 1 ? finds : []);
   }
 
   #ask(peer: PeerId, asked: readonly number[], found: Attendance, out: ReplicaOut, go: Go): void {

@@ -128,7 +128,9 @@ export class Follower {
       this.#onGap(owner);
     }
     this.#chooseSource([...cells.keys()], out);
-    for (const [owner, cell] of cells) this.#ask(owner, cell, out);
+    for (const [owner, cell] of cells) {
+      if (!this.#parts.backoff.isAbsent(owner)) this.#ask(owner, cell, out);
+    }
   }
 
   /** Prefers an owner that is linked, and that does not need its uplink for commits of its own. */

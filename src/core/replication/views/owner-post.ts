@@ -23,8 +23,16 @@ export class OwnerPost<Request, Routed> {
   readonly #router: NameRouter<Request, Routed>;
   protected readonly placement: Placement;
   readonly #whereabouts: Whereabouts;
+  readonly #isAbsent: (peer: PeerId) => boolean;
 
-  constructor(router: NameRouter<Request, Routed>, placement: Placement, whereabouts: Whereabouts) {
+  /** `isAbsent`: see `Backoff`. `ask` and `askByName` send a request for such an owner, but do not repeat it. */
+  constructor(
+    router: NameRouter<Request, Routed>,
+    placement: Placement,
+    whereabouts: Whereabouts,
+    isAbsent: (peer: PeerId) => boolean = () => false,
+  ) {
+    this.#isAbsent = isAbsent;
     this.#router = router;
     this.placement = placement;
     this.#whereabouts = whereabouts;
@@ -66,7 +74,12 @@ export class OwnerPost<Request, Routed> {
     onMoving?: () => void,
   ): void {
     const anchor = this.#whereabouts.positionOf?.(owner) ?? this.placement.anchor(near);
-    const to = { only: owner, ...(onUnknown && { onUnknown }), ...(onMoving && { onMoving }) };
+    const to = {
+      only: owner,
+      isFutile: () => this.#isAbsent(owner),
+      ...(onUnknown && { onUnknown }),
+      ...(onMoving && { onMoving }),
+    };
     if (!this.isGone(owner) || timeoutMs <= ANCHOR_MS) {
       return this.#router.request(anchor, payload, { timeoutMs, ...to }, onAnswer);
     }
@@ -88,7 +101,8 @@ export class OwnerPost<Request, Routed> {
     onAnswer: (answer: Routed | null) => void,
     onMoving?: () => void,
   ): void {
-    const options = { timeoutMs, only: peer, ...(onMoving && { onMoving }) };
+    const isFutile = (): boolean => this.#isAbsent(peer);
+    const options = { timeoutMs, only: peer, isFutile, ...(onMoving && { onMoving }) };
     const anywhere = this.placement.anchor(0);
     if (!this.isGone(peer)) return this.#router.request(anywhere, payload, options, onAnswer);
     this.#whereabouts.locate(peer, position => {

@@ -164,6 +164,8 @@ export class SeniorsHalf {
     const { post, config } = this.#parts;
     const doubt = this.#doubts.get(owner);
     if (!doubt || doubt.isProbing) return;
+    // The first question is always sent, because the half counts on its lack of an answer.
+    if (doubt.askedMs < Infinity && this.#parts.backoff.isAbsent(owner)) return;
     doubt.isProbing = true;
     doubt.askedMs = Math.min(doubt.askedMs, out.now);
     post.ask(owner, near, { type: 'view.ask', slots: [] }, config.requestTimeoutMs, answer => {

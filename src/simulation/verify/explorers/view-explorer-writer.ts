@@ -1,6 +1,7 @@
 import type { PeerId } from '../../../core/kernel/machine.ts';
 import { ItemTable } from '../../../core/replication/content/item-table.ts';
 import { LargeValues } from '../../../core/replication/content/large-values.ts';
+import { Backoff } from '../../../core/replication/backoff.ts';
 import { Fences } from '../../../core/replication/snapshot/fences.ts';
 import { Confirmations } from '../../../core/replication/views/confirmations.ts';
 import { LastWords } from '../../../core/replication/views/last-words.ts';
@@ -75,6 +76,7 @@ export class ExploredWriter implements ExploredNode {
       lastWords: new LastWords({ ring, slots, placement }, null, () => undefined),
       confirmations: new Confirmations(() => parts),
       fences: new Fences(() => parts),
+      backoff: new Backoff({ ring, slots, router }, () => undefined),
       items: new ItemTable(placement),
       values: new LargeValues(),
       holder: () => null,
