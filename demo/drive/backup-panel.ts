@@ -137,7 +137,7 @@ export class BackupPanel extends Panel {
       <button
         class="button quiet ${isDoomed ? 'danger' : ''}"
         @click=${() => {
-          if (isDoomed) forget();
+          if (isDoomed) void forget();
           else this.doomed = id;
         }}
         @blur=${() => (this.doomed = '')}
