@@ -86,6 +86,10 @@ describe('a table in CSV', () => {
     );
   });
 
+  it('has no formula for a spreadsheet that trims spaces', () => {
+    expect(writeCell('  =1+1', ',')).to.equal('"  \u2060=1+1"');
+  });
+
   it('quotes a text with any usual separator, for a spreadsheet that splits at all of them', () => {
     expect(['a;b', 'a\tb'].map(text => writeCell(text, ','))).to.eql(['"a;b"', '"a\tb"']);
     expect(writeCell('a,b', ';')).to.equal('"a,b"');
