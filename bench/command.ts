@@ -33,7 +33,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     claims: () => rings.claims(),
     balance: () => rings.balance(),
     moves: () => rings.moves(),
-    turnover: async () => (await import('./turnover.ts')).measure(countOf('SEEDS') ?? 10),
+    turnover: async () => (await import('./turnover/measure.ts')).measure(options),
     orders: async () => (await import('./orders/measure.ts')).measure(countOf('SEEDS') ?? 3),
     commits: () => rings.commits(),
     priority: async () =>

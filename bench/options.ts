@@ -20,7 +20,6 @@ const WITH_WORDS = new Set([
   'access',
   'audience',
   'snapshots',
-  'turnover',
   'next-day',
   'orders',
   'member',
@@ -39,6 +38,8 @@ const GROWTH_SIZES = [16, 64, 256, 1_000];
 const MOVE_SIZES = [4, 8, 16, 64];
 
 const COMMIT_SIZES = [16];
+
+const CROWD_SIZES = [10, 30, 200];
 
 export const USAGE = `npm run bench -- [NAME] [options]
 
@@ -80,7 +81,11 @@ Only by name
   growth              reads and transactions on large simulated rings; also takes --nodes (default ${GROWTH_SIZES.join()})
   others              next to other libraries; \`others --help\` lists its options
   turns [COMMIT]      single calls in real tabs, by turns with the code of that commit (default HEAD)
-  turnover [SEEDS]    the share of time that keys are blocked while people come and go (default 10 seeds)
+  turnover            the time of repairs, and blocks for good, in simulated crowds; also takes --seed
+    --browsers LIST     mean sizes, 6 to 1,000 each (default ${CROWD_SIZES.join()})
+    --degrees LIST      replicas, 1 to 8 each (default 4,6)
+    --minutes N         simulated time of each row, 1 to 100,000 (default 1,200 up to 10 browsers, 120 up to 128, else 30)
+    --slots N           1, 2, 4 and so on up to 1,024 (default 1 up to 128 browsers, else 16)
   siblings            processor time of calls with one, three and eight tabs of one browser
   priority [RECORDS]  a put during an import of the same tab (default 3,000 records)
   import [LINES]      how long the import of a file blocks the page (default 100,000 lines)
@@ -152,10 +157,24 @@ export function readOptions(args: readonly string[]) {
     commitNodes: integers('commit-nodes', values['commit-nodes'], [8, 64]) ?? COMMIT_SIZES,
     count: integer('count', values.count, [1, 1_000_000]) ?? 1,
     viewers: integer('viewers', values.viewers, [20, 1_000]) ?? 1_000,
+    turnover: {
+      sizes: integers('browsers', values.browsers, [6, 1_000]) ?? CROWD_SIZES,
+      degrees: integers('degrees', values.degrees, [1, 8]) ?? [4, 6],
+      minutes: integer('minutes', values.minutes, [1, 100_000]),
+      slotCount: slotCountOf(values.slots),
+    },
     isSteady: values.steady ?? false,
     isWritten: values.write ?? false,
     isJson: values.json ?? false,
   };
+}
+
+function slotCountOf(text: string | undefined): number | null {
+  const count = integer('slots', text, [1, 1_024]);
+  if (count !== null && !Number.isInteger(Math.log2(count))) {
+    throw new UsageError(`--slots must be a power of two, got '${text}'`);
+  }
+  return count;
 }
 
 function parse(args: readonly string[]) {
@@ -181,6 +200,10 @@ function parse(args: readonly string[]) {
       'commit-nodes': text,
       count: text,
       viewers: text,
+      browsers: text,
+      degrees: text,
+      minutes: text,
+      slots: text,
       steady: flag,
       write: flag,
       json: flag,
