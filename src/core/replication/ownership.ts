@@ -1,4 +1,5 @@
 import { Alarm } from '../kernel/alarm.ts';
+import type { PeerId } from '../kernel/machine.ts';
 import type { Copier } from './content/copier.ts';
 import type { CopyServer } from './content/copy-server.ts';
 import { Learner } from './content/learner.ts';
@@ -79,10 +80,13 @@ export class Ownership {
     const changer = new ViewChanger(parts, planner?.census);
     this.planner = planner;
     this.changer = changer;
-    this.mover = new Mover(parts, changer, copier, ports);
+
+    const isWrittenOff = (peer: PeerId): boolean => planner?.census.isWrittenOff(peer) ?? false;
+    this.mover = new Mover(parts, changer, copier, { ...ports, isWrittenOff });
     this.steward = new Steward(parts, changer, this.mover, finder, planner);
     this.learner = new Learner(parts, copier, finder, {
       ...ports,
+      isWrittenOff,
       patienceMs: () => changer.patienceMs(),
     });
     this.retainer = new Retainer(parts);

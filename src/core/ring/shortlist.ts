@@ -1,12 +1,12 @@
 import type { PeerId } from '../kernel/machine.ts';
-import { CANDIDATES_MAX, compareAges, isEligible, type Card } from './traits.ts';
+import { CANDIDATES_MAX, compareAges, isEligible, knowsCrowds, type Card } from './traits.ts';
 
 /** The number of the oldest member browsers that every peer knows of. */
 const ELDER_COUNT = 16;
 
 /**
  * The cards that a peer passes on to its predecessor: those that could be the best owner of a cell, and one of each
- * kind of peer that restricts placement for the whole network. `mayBeCompact`: false if the peer itself asks for spread
+ * kind of peer that affects placement for the whole network. `mayBeCompact`: false if the peer itself asks for spread
  * placement, so that age cannot matter.
  */
 export function shortlist(
@@ -20,6 +20,8 @@ export function shortlist(
     ...nearest(eligible, degree),
     byAge.find(({ traits }) => traits.isHost),
     clockwise.find(({ traits }) => !traits.placement),
+    clockwise.find(({ traits }) => traits.seesCrowd),
+    clockwise.find(({ traits }) => !knowsCrowds(traits)),
   ]);
   if (mayBeCompact) {
     const oldest = [...eldersOf(byAge), ...oldestOfRoles(byAge, degree)];

@@ -14,6 +14,8 @@ export class PlacementCheck {
   readonly #onProbation: readonly string[];
   /** The browser of the host that counts. */
   readonly #host: string | null;
+  /** A present peer sees a crowd, and none runs a release up to 0.8.0. */
+  readonly #isCrowd: boolean;
 
   constructor(present: readonly Card[]) {
     const eligible = present
@@ -23,6 +25,8 @@ export class PlacementCheck {
     this.placement = wishes.every(wish => wish === 'compact') ? 'compact' : 'spread';
     const host = wishes.includes(undefined) ? null : eligible.find(({ traits }) => traits.isHost);
     this.#host = host?.traits.browser ?? null;
+    const sightings = present.map(({ traits }) => traits.seesCrowd);
+    this.#isCrowd = sightings.includes(true) && !sightings.includes(undefined);
     const browsersOf = (role: string): string[] => [
       ...new Set(eligible.filter(one => one.traits.role === role).map(one => one.traits.browser)),
     ];
@@ -101,7 +105,9 @@ export class PlacementCheck {
     const memberCount = this.#members.length;
     const visitorCount = this.#onProbation.length;
     const visitors = owners.filter(({ traits }) => traits.role === 'probation');
-    if (memberCount === 0) return unevenness(browsersIn(owners), visitorCount);
+    if (memberCount === 0 || this.#isCrowd) {
+      return unevenness(browsersIn(owners), new Set([...this.#members, ...this.#onProbation]).size);
+    }
     const half = Math.floor(owners.length / 2);
     if (visitors.length > half) return `browsers on probation own ${visitors.length} cells`;
     // With one member, the limit for visitors overrides the even spread.

@@ -3,12 +3,12 @@ import { isSameList, type PeerId } from '../../kernel/machine.ts';
 import { isVaultPeer } from '../../kernel/vault-peer.ts';
 import type { Roster } from '../../ring/roster.ts';
 import { eldestCandidates } from '../../ring/shortlist.ts';
-import { isEligible, type Card, type Traits } from '../../ring/traits.ts';
+import { isEligible, knowsCrowds, type Card, type Traits } from '../../ring/traits.ts';
 import { viewKey, type ReplicaParts } from '../replica-parts.ts';
 import { improvers, isSameSituation, nextMove } from './balance.ts';
 import type { Candidate, Move, Situation } from './balance.ts';
 import type { Census, Presence } from './census.ts';
-import { compareSeniors, type CellOwner } from './slot-cost.ts';
+import { compareSeniors, type CellOwner, type Rules } from './slot-cost.ts';
 import type { View } from './view.ts';
 
 /** Maximum number of situations whose moves are remembered. */
@@ -95,7 +95,7 @@ export class SlotJudge {
       nextEpoch: view.epoch + 1,
       hosted,
       candidates,
-      rules: { isCompact, allowsHosts: !this.#roster.hasEarlierRelease },
+      rules: this.#rulesFor(seats, isCompact),
     });
 
     return {
@@ -108,6 +108,18 @@ export class SlotJudge {
       isUnsure: presences.includes('unsure'),
       isImprovable: improving.some(peer => peer !== move?.peer),
     };
+  }
+
+  /**
+   * Wire: a host of a release up to 0.8.0 gives a lone member half of the cells even in a crowd, and would undo every
+   * move that spreads them. Any peer can be a host, a guest too. So the cost for crowds applies only while every owner
+   * and every other peer on the ring announces it.
+   */
+  #rulesFor(seats: readonly CellOwner[], isCompact: boolean): Rules {
+    const roster = this.#roster;
+    const ownersKnow = seats.every(({ traits }) => !traits || knowsCrowds(traits));
+    const isCrowd = roster.isCrowd && roster.allKnowCrowds && ownersKnow;
+    return { isCompact, allowsHosts: !roster.hasEarlierRelease, isCrowd };
   }
 
   /** Describes each cell: its owner's traits, or null if it is vacant, and who may take it. */

@@ -2,6 +2,7 @@ import type { ReplicaOut } from '../replica-contract.ts';
 import type { ViewOffer } from '../replica-message.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import type { Move } from './balance.ts';
+import type { Census } from './census.ts';
 import { slotsOf } from './slot-runs.ts';
 import { isSameEpoch, type View } from './view.ts';
 
@@ -15,7 +16,11 @@ export type Wish = Pick<Move, 'replicas' | 'renewed' | 'priority'> & {
 };
 
 /** A host's wish for another peer, and the view from which it was planned. */
-export type Offer = Wish & { readonly view: View };
+export type Offer = Wish & {
+  readonly view: View;
+  /** The host has written off the owners of the cells. The chosen peer may not have noticed their loss yet. */
+  readonly isVacant?: true;
+};
 
 /**
  * Whether a new wish for a slot takes the place of the known one. Several hosts can choose this peer for cells of one
@@ -34,14 +39,16 @@ export function mayReplace(known: Wish | undefined, priority: Wish['priority']):
  */
 export class ReceivedOffers {
   readonly #parts: ReplicaParts;
+  readonly #census: Census;
   readonly #offers = new Map<number, Offer & { readonly untilMs: number }>();
 
-  constructor(parts: ReplicaParts) {
+  constructor(parts: ReplicaParts, census: Census) {
     this.#parts = parts;
+    this.#census = census;
   }
 
   onOffer({ groups }: ViewOffer, out: ReplicaOut): void {
-    const { slots, placement } = this.#parts;
+    const { slots, placement, config } = this.#parts;
 
     // Wire: an urgent offer has no priority, and neither has one of release 0.3.0.
     for (const { slots: runs, priority = 'urgent', ...offer } of groups) {
@@ -50,6 +57,12 @@ export class ReceivedOffers {
         one => one < placement.degree,
       );
       if (!hasReplicas || offer.view.owners.length !== placement.degree) continue;
+
+      // Otherwise this peer would ask a dead owner for a copy, and wait for the timeout.
+      if (offer.isVacant) {
+        const lost = offer.view.owners.filter((_, replica) => offer.replicas.includes(replica));
+        for (const owner of lost) this.#census.onLost(owner, config.takeoverMs, out.now);
+      }
 
       for (const slot of slotsOf(runs)) {
         if (slot >= placement.slotCount) break;
