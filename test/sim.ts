@@ -9,12 +9,16 @@ import type { StormReport } from './support/storm.ts';
 const USAGE = `npm run sim -- LAYER [--seed N] [--count N] [options]
 
 Runs a layer on simulated tabs under faults, and checks the outcome. --seed is the first seed (1),
-and --count the number of seeds (1). The layers and their options:
+and --count the number of seeds (1). Seeds 101 to 125, 201 to 225 and so on have six replicas, except in
+model and turnover. The layers and their options:
 
   transactions      the workloads append, bank, set and range in turn, on 5 to 7 peers
     --older         every second peer runs the core of release 0.3.0
     --previous      every second peer runs the core of release 0.5.0
     --placement P   auto or spread; some seeds then have peers of release 0.4.0, or change the placement
+  turnover          transactions in a crowd: a third of the visits end in a crash, and nobody returns;
+                    odd seeds have four replicas, and even seeds six
+    --older         every second browser runs the core of release 0.8.0
   collections       rows, splits and a new index
     --older         every second tab runs the core of release 0.3.0
     --rows N        no faults, but 1,000 to 1,000,000 rows, and what calls cost among them
@@ -114,6 +118,11 @@ const LAYERS: Readonly<Record<string, Layer>> = {
         ...placementOf(values),
         ...(await coresOf(values)),
       }),
+  },
+  turnover: {
+    options: ['older'],
+    run: async (seed, { older = false }) =>
+      (await import('./system/turnover/storm.ts')).runStorm(seed, { hasOlder: older }),
   },
   collections: {
     options: ['rows', 'older'],
