@@ -37,3 +37,11 @@ export const BANK = isLong
   ? { tabCount: 8, busyMs: 120_000, killCount: 12 }
   : // As many as two cores carry with room to spare: more only wait for each other.
     { tabCount: 4, busyMs: 12_000, killCount: 2 };
+
+/**
+ * The turnover of real browsers. The long form takes ten minutes, with visits of 160 seconds and the default role. The
+ * short one has no time for a minute of probation.
+ */
+export const CROWD = isLong
+  ? { departureCount: 30, turnMs: 20_000, role: 'auto' }
+  : { departureCount: 3, turnMs: 0, role: 'member' };

@@ -3,8 +3,8 @@ import { Tabring, TabringError, type JoinOptions } from '../../../../src/index.t
 /**
  * A page that joins the network of its address and holds on to the ring:
  * `?network=…&signaling=…&store=…&localLinks=…`, `&merge=by-hand` to look for no other ring by itself,
- * `&continueAfterMs=…` to go on without the others, `&version=…` of the page, `&secret=…`, `&label=…`, `&role=…`, `&placement=…`, and `&wait` to leave joining to the
- * test.
+ * `&continueAfterMs=…` to go on without the others, `&version=…` of the page, `&secret=…`, `&label=…`, `&role=…`, `&placement=…`,
+ * `&replicationDegree=…`, and `&wait` to leave joining to the test.
  */
 declare global {
   interface Window {
@@ -52,6 +52,9 @@ async function join(): Promise<void> {
         continueAfterMs: Number(query.get('continueAfterMs')),
       }),
       ...(query.has('label') && { label: query.get('label') ?? '' }),
+      ...(query.has('replicationDegree') && {
+        replicationDegree: Number(query.get('replicationDegree')),
+      }),
       role: (query.get('role') ?? undefined) as JoinOptions['role'],
       placement: (query.get('placement') ?? undefined) as JoinOptions['placement'],
       version: query.get('version') ?? undefined,
