@@ -10,6 +10,7 @@ const STORMS = [
   { degree: 3, nodes: 5, all: [25, 31, 33, 45, 53] },
   { degree: 5, nodes: 6, all: [7, 19] },
   { degree: 4, nodes: 6, all: [10, 11] },
+  { degree: 6, nodes: 8, all: [1, 2] },
 ] as const;
 
 const FAULTS = ['crash', 'suspect', 'pause', 'churn', 'loss'] as const;

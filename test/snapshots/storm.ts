@@ -1,5 +1,6 @@
 import { stormLayout } from '../../src/simulation/index.ts';
 import { COLLECTING, HEAL_MS_MAX } from '../../src/simulation/verify/workloads/overlay-run.ts';
+import { degreeOf } from '../support/degree.ts';
 import { Storm, type StormReport } from '../support/storm.ts';
 import { untilWhole } from '../support/world.ts';
 import { Bank } from './bank.ts';
@@ -19,6 +20,7 @@ export async function runStorm(seed: number): Promise<StormReport> {
   const config = { replicas: { ...COLLECTING, portionBytes: 1_024 } };
   const storm = new Storm(seed, {
     config,
+    degree: degreeOf(seed),
     layout: stormLayout(seed),
     network: NETWORK,
     hasOneNetwork: true,

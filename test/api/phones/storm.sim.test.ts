@@ -9,6 +9,7 @@ import {
   type ListTransaction,
   type LockOptions,
 } from '../../../src/simulation/index.ts';
+import { degreeOf, SIX_REPLICAS_SEED } from '../../support/degree.ts';
 import { isLong } from '../../support/scale.ts';
 import { Room } from './room.ts';
 
@@ -22,7 +23,7 @@ function anyLock(random: Random): LockOptions {
 }
 
 async function runStorm(seed: number): Promise<void> {
-  const room = new Room({ seed, hasVault: seed % 3 === 0 });
+  const room = new Room({ seed, degree: degreeOf(seed), hasVault: seed % 3 === 0 });
   const [{ sim }, random] = [room, new Random(seed).fork()];
   const history: ListTransaction[] = [];
   let element = 0;
@@ -78,7 +79,8 @@ async function runStorm(seed: number): Promise<void> {
 }
 
 describe('phones that lock at any moment', () => {
-  for (let seed = 1; seed <= (isLong ? 100 : 5); seed++) {
+  const seeds = Array.from({ length: isLong ? 100 : 5 }, (_, i) => i + 1);
+  for (const seed of [...seeds, SIX_REPLICAS_SEED]) {
     it(`keep transactions strictly serializable, and all can write afterwards (seed ${seed})`, () =>
       runStorm(seed));
   }

@@ -6,6 +6,7 @@ import {
   STORE_FAULT_KINDS,
   type SimulationOptions,
 } from '../../../src/simulation/index.ts';
+import { degreeOf } from '../../support/degree.ts';
 import { olderCores } from '../../support/older-core.ts';
 import { REST_MS, type Placed } from '../../support/placement.ts';
 import type { StormReport } from '../../support/storm.ts';
@@ -23,7 +24,7 @@ export function runStorm(
     seed,
     workload: WORKLOADS[seed % WORKLOADS.length] ?? 'append',
     nodes: 5 + (seed % 3),
-    degree: 3 + (seed % 3),
+    degree: degreeOf(seed, 3 + (seed % 3)),
     slotCount: 8,
     durationMs: STORM_MS,
     faults: [...FAULT_KINDS, ...STORE_FAULT_KINDS],

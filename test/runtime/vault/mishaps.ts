@@ -6,6 +6,7 @@ import type { SimulatedPeer } from '../../../src/simulation/index.ts';
 import type { SimulatedLog } from '../../../src/simulation/world/simulated-vault.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
 import { bytesOf } from '../../snapshots/world.ts';
+import { degreeOf } from '../../support/degree.ts';
 import type { StormReport } from '../../support/storm.ts';
 import { DAY_MS, Home } from './home.ts';
 import { checkMishaps, type Findings, type Restore, type Write } from './mishaps-checker.ts';
@@ -49,7 +50,7 @@ class MishapStorm {
 
   constructor(seed: number, isVerbose: boolean) {
     const network = { latency: { type: 'uniform', minMs: 5, maxMs: 60 } } as const;
-    this.home = new Home({ seed, network });
+    this.home = new Home({ seed, network, degree: degreeOf(seed) });
     this.#random = this.home.sim.random.fork();
     const time = (): string => (this.home.sim.nowMs / 1_000).toFixed(1);
     this.#log = text => isVerbose && console.log(time(), text);

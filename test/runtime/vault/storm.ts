@@ -5,6 +5,7 @@ import { TabringError, type Tabring } from '../../../src/index.ts';
 import type { ListOp, ListTransaction } from '../../../src/simulation/checkers/list-history.ts';
 import { checkSerializability } from '../../../src/simulation/checkers/serializability.ts';
 import type { StoredLog } from '../../../src/runtime/vault/server/stored-log.ts';
+import { degreeOf } from '../../support/degree.ts';
 import type { StormReport } from '../../support/storm.ts';
 import { DAY_MS, Home, isRunner } from './home.ts';
 
@@ -36,7 +37,7 @@ class VaultStorm {
 
   constructor(seed: number) {
     const network = { latency: { type: 'uniform', minMs: 5, maxMs: 60 } } as const;
-    this.home = new Home({ seed, network });
+    this.home = new Home({ seed, network, degree: degreeOf(seed) });
     this.#random = this.home.sim.random.fork();
     this.#placement = seed % 5 === 0 ? ('spread' as const) : ('auto' as const);
   }

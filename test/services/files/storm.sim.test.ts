@@ -5,7 +5,8 @@ import { streamOf } from '../../../src/services/files/read.ts';
 import { namedHolders } from '../../../src/services/files/swarm/search.ts';
 import { Swarm } from '../../../src/services/files/swarm/swarm.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
-import { isLong } from '../../support/scale.ts';
+import { degreeOf, SIX_REPLICAS_SEED } from '../../support/degree.ts';
+import { seedsTo } from '../../support/scale.ts';
 import { storeOn } from '../../../bench/files/crowd.ts';
 import { ModelNetwork } from '../../../bench/files/model-network.ts';
 import { codeOf, isSame, JOIN, PIECE_BYTES, sample } from './world.ts';
@@ -72,9 +73,9 @@ async function storm(simulation: Simulation): Promise<void> {
 }
 
 describe('readers in a storm', () => {
-  for (let seed = 1; seed <= (isLong ? 100 : 1); seed++) {
+  for (const seed of [...seedsTo(100), SIX_REPLICAS_SEED]) {
     it(`get the right bytes, and leave no pipe open (seed ${seed})`, async () => {
-      const simulation = new Simulation({ seed, slotCount: 16 });
+      const simulation = new Simulation({ seed, degree: degreeOf(seed), slotCount: 16 });
       await simulation.drive(() => storm(simulation));
     });
   }

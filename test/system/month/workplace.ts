@@ -1,5 +1,6 @@
 import type { Role } from '../../../src/index.ts';
 import type { Random, SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
+import { degreeOf } from '../../support/degree.ts';
 import { olderCores } from '../../support/older-core.ts';
 import { restFaults, type Placed } from '../../support/placement.ts';
 import { Storm, type StormReport } from '../../support/storm.ts';
@@ -44,7 +45,7 @@ export class Workplace implements Office {
     { placement = 'auto', log, alwaysOn = [] }: WorkplaceOptions & { alwaysOn?: string[] },
   ) {
     const coreOf = olderCores('10975ca3', tab => seed % 5 === 0 && this.#isOlder(tab));
-    this.#storm = new Storm(seed, { alwaysOn, coreOf });
+    this.#storm = new Storm(seed, { alwaysOn, coreOf, degree: degreeOf(seed) });
     this.sim = this.#storm.sim;
     this.history = new History(this.#storm, log);
     this.random = this.sim.random.fork();

@@ -1,6 +1,7 @@
 // The devices of a simulated group, which shares its book by a link.
 import { Simulation, type SimulatedPeer } from '../../../../src/simulation/index.ts';
 import type { SimulatedLog } from '../../../../src/simulation/world/simulated-vault.ts';
+import { degreeOf } from '../../../support/degree.ts';
 import { openBook, type Book } from './book.ts';
 import { Words } from './editor.ts';
 
@@ -30,6 +31,7 @@ export class Group {
     this.#isVerbose = isVerbose;
     this.sim = new Simulation({
       seed,
+      degree: degreeOf(seed),
       slotCount: 4,
       hasCodec: false,
       hasEarlyJoins: true,

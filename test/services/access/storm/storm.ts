@@ -11,6 +11,7 @@ import {
   outbox,
   type PartitionStore,
 } from '../../../../src/services/collections/index.ts';
+import { degreeOf } from '../../../support/degree.ts';
 import type { StormReport } from '../../../support/storm.ts';
 import { Club, type Guest, type Post, type SlowChannel } from '../club.ts';
 import { Bystanders, openCards } from './bystanders.ts';
@@ -77,7 +78,7 @@ class AccessStorm extends Club {
   #victim: { readonly post: Post; cutAtMs: number } | null = null;
 
   constructor(seed: number, control: typeof Authority | undefined) {
-    super({ seed, slotCount: 2 });
+    super({ seed, slotCount: 2, degree: degreeOf(seed, 3) });
     this.#Authority = control;
   }
 

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Tabring } from '../../../../src/index.ts';
 import { HEAL_MS_MAX, stormLayout } from '../../../../src/simulation/index.ts';
 import { COLLECTING } from '../../../../src/simulation/verify/workloads/overlay-run.ts';
+import { degreeOf } from '../../../support/degree.ts';
 import { Storm, type StormReport } from '../../../support/storm.ts';
 import { untilWhole, type WorldOptions } from '../../../support/world.ts';
 import { CardWork, isExpected, openPage, type Card, type Page } from './card-work.ts';
@@ -20,7 +21,7 @@ type Live = { readonly page: Page; readonly field: 'rank' | 'code'; shown: reado
  */
 export async function runStorm(seed: number, options: WorldOptions = {}): Promise<StormReport> {
   const storm = new Storm(seed, {
-    degree: 3 + (seed % 3),
+    degree: degreeOf(seed, 3 + (seed % 3)),
     config: { replicas: COLLECTING },
     slotCount: 16,
     hasOneNetwork: true,

@@ -6,6 +6,7 @@ import {
   type Files,
 } from '../../../../src/services/files/index.ts';
 import { TabringError, type PeerId, type Role, type Tabring } from '../../../../src/index.ts';
+import { degreeOf } from '../../../support/degree.ts';
 import { EPOCH_MS, Storm, type StormReport } from '../../../support/storm.ts';
 import { JOIN, NETWORK } from '../../../support/world.ts';
 import { bytesOf, isSame, sample } from '../world.ts';
@@ -42,7 +43,12 @@ interface Person {
  */
 export async function runOnRing(seed: number): Promise<StormReport> {
   const options = { slotCount: 16, hasCodec: true, network: NETWORK, hasManyFounders: true };
-  const storm = new Storm(seed, { ...options, join: JOIN, epochMs: EPOCH_MS });
+  const storm = new Storm(seed, {
+    ...options,
+    degree: degreeOf(seed),
+    join: JOIN,
+    epochMs: EPOCH_MS,
+  });
   const keepers = new Keepers(storm);
   await storm.phase(() => keepers.run(), 600_000);
   return storm.result(keepers.counts);

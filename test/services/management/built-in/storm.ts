@@ -15,6 +15,7 @@ import {
 import type { PolicyPatch } from '../../../../src/services/management/index.ts';
 import { refTo } from '../../../../src/services/objects/index.ts';
 import { FAULT_KINDS, type Random } from '../../../../src/simulation/index.ts';
+import { degreeOf } from '../../../support/degree.ts';
 import type { Placed } from '../../../support/placement.ts';
 import { Storm, type StormReport } from '../../../support/storm.ts';
 
@@ -52,7 +53,12 @@ export async function runStorm(
   }: Placed & { isShort?: boolean; log?: (line: string) => void } = {},
 ): Promise<StormReport> {
   const join = { ...JOIN, placement, timeoutMs: 300_000 };
-  const storm = new Storm(seed, { slotCount: 16, hasOneNetwork: true, join });
+  const storm = new Storm(seed, {
+    degree: degreeOf(seed),
+    slotCount: 16,
+    hasOneNetwork: true,
+    join,
+  });
   const world = new ManagedTabs(storm.sim, POLICY);
   const shop = new ShopWork(storm, world);
   storm.watchRing();

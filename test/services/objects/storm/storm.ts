@@ -1,6 +1,7 @@
 import type { Tabring } from '../../../../src/index.ts';
 import { objects } from '../../../../src/services/objects/index.ts';
 import { HEAL_MS_MAX, type SimulatedPeer } from '../../../../src/simulation/index.ts';
+import { degreeOf } from '../../../support/degree.ts';
 import { EPOCH_MS, Storm, type StormReport } from '../../../support/storm.ts';
 import { until, untilWhole } from '../../../support/world.ts';
 import { bankOf } from './bank.ts';
@@ -18,7 +19,11 @@ const TIME_ERROR_MS_MAX = 90_000;
 
 /** Pages move money between objects, in every way there is, under all faults of the simulator, with wrong clocks and departures. */
 export async function runStorm(seed: number): Promise<StormReport> {
-  const storm = new Storm(seed, { degree: 3 + (seed % 2), hasOneNetwork: true, epochMs: EPOCH_MS });
+  const storm = new Storm(seed, {
+    degree: degreeOf(seed, 3 + (seed % 2)),
+    hasOneNetwork: true,
+    epochMs: EPOCH_MS,
+  });
   const { sim } = storm;
   const work = new Work(sim, storm.report);
   const pages = new Map<Tabring, Page>();

@@ -4,6 +4,7 @@ import {
   COLLECTING,
   HEAL_MS_MAX,
 } from '../../../../src/simulation/verify/workloads/overlay-run.ts';
+import { degreeOf } from '../../../support/degree.ts';
 import { codeOf } from '../../../support/errors.ts';
 import { EPOCH_MS, Storm, type StormReport } from '../../../support/storm.ts';
 import { untilWhole } from '../../../support/world.ts';
@@ -14,7 +15,12 @@ const STORM_MS = 5_000;
 /** Tabs send through a pipeline of queues, and consume it, under all faults of the simulator. One clock is wrong, and people leave for good. */
 export async function runStorm(seed: number): Promise<StormReport> {
   const config = { replicas: COLLECTING };
-  const storm = new Storm(seed, { degree: 3, config, hasOneNetwork: true, epochMs: EPOCH_MS });
+  const storm = new Storm(seed, {
+    degree: degreeOf(seed, 3),
+    config,
+    hasOneNetwork: true,
+    epochMs: EPOCH_MS,
+  });
   const { sim } = storm;
   const pipeline = new Pipeline(sim.random.fork(), () => storm.trueMs);
   const activeRings = (): Tabring[] => storm.activeRings.filter(ring => pipeline.isOpen(ring));

@@ -1,5 +1,6 @@
 import type { MemoryRecords } from '../../../../../src/services/collections/local/offline/disk/memory-device.ts';
 import type { Simulation } from '../../../../../src/simulation/index.ts';
+import { degreeOf } from '../../../../support/degree.ts';
 import { Storm, type StormReport } from '../../../../support/storm.ts';
 import { JOIN, SimulatedBrowser } from '../simulated-browser.ts';
 import { audit } from './audit.ts';
@@ -15,7 +16,7 @@ const DRAIN_MS = 120_000;
  * or restore their profiles. Odd seeds have an always-on peer. Then everyone returns, and the outcome is audited.
  */
 export async function runStorm(seed: number): Promise<StormReport> {
-  const storm = new Storm(seed, { slotCount: 2, degree: 3 });
+  const storm = new Storm(seed, { slotCount: 2, degree: degreeOf(seed, 3) });
   const history = new History(storm.violations);
   const people = new People(storm.sim, history);
   const { counts, saved, rejected, desks } = history;

@@ -3,6 +3,7 @@ import { isRetryable, type Tabring } from '../../../../../src/index.ts';
 import { codeOf } from '../../../../../src/kit/errors.ts';
 import { collection } from '../../../../../src/services/collections/index.ts';
 import { HEAL_MS_MAX } from '../../../../../src/simulation/index.ts';
+import { degreeOf } from '../../../../support/degree.ts';
 import { olderCores } from '../../../../support/older-core.ts';
 import type { Placed } from '../../../../support/placement.ts';
 import { Storm, type StormReport } from '../../../../support/storm.ts';
@@ -45,7 +46,7 @@ export async function runStorm(
 ): Promise<StormReport> {
   const storm = new Storm(seed, {
     network: FAST,
-    degree: 3,
+    degree: degreeOf(seed, 3),
     slotCount: 2,
     hasOneNetwork: true,
     ...(placement && { join: { ...JOIN, timeoutMs: HEAL_MS_MAX, placement } }),
