@@ -48,6 +48,7 @@ import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
 import { tunnelsArea } from './tunnels.ts';
 import { crowdsArea, turnsArea } from './turns.ts';
+import { turnoverArea } from './turnover.ts';
 import { vaultAgeArea } from './vault-age.ts';
 import { vaultCopyArea } from './vault-copy.ts';
 import { vaultArea, vaultFilesArea, vaultForksArea, vaultStoreArea } from './vault.ts';
@@ -69,6 +70,7 @@ export const AREAS: readonly Area[] = [
   viewsArea,
   lastWordsArea,
   seniorsHalfArea,
+  turnoverArea,
   continuationArea,
   keyByKeyArea,
   twoWaysArea,
