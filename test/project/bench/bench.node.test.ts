@@ -81,6 +81,8 @@ describe('npm run bench', () => {
       ['--move-nodes 2', /--move-nodes must be an integer from 4 to 256, got '2'/],
       ['--commit-nodes 65', /--commit-nodes must be an integer from 8 to 64, got '65'/],
       ['--balance-nodes 1', /--balance-nodes must be an integer from 2 to 2000, got '1'/],
+      ['turnover --browsers 5', /--browsers must be an integer from 6 to 1000, got '5'/],
+      ['turnover --slots 3', /--slots must be a power of two, got '3'/],
       ['--tabs 3', /--tabs must be an integer from 4 to 16, got '3'/],
       ['overlay --only claims', /give either a name or --only, got 'overlay' and --only/],
       ['overlay claims', /only options may follow overlay, got 'claims'/],
