@@ -25,8 +25,8 @@ export class PlacementCheck {
     this.placement = wishes.every(wish => wish === 'compact') ? 'compact' : 'spread';
     const host = wishes.includes(undefined) ? null : eligible.find(({ traits }) => traits.isHost);
     this.#host = host?.traits.browser ?? null;
-    const sightings = present.map(({ traits }) => traits.seesCrowd);
-    this.#isCrowd = sightings.includes(true) && !sightings.includes(undefined);
+    const sightings = new Set(present.map(({ traits }) => traits.seesCrowd));
+    this.#isCrowd = sightings.has(true) && !sightings.has(undefined);
     const browsersOf = (role: string): string[] => [
       ...new Set(eligible.filter(one => one.traits.role === role).map(one => one.traits.browser)),
     ];
