@@ -27,7 +27,7 @@ export class CrowdWarning {
   check(session: Session | null, nowMs: number): void {
     const peer = session?.driver?.peer;
     const degree = peer?.ring.state.terms?.degree;
-    if (!peer || degree === undefined || degree >= CROWD_DEGREE) return;
+    if (!session || !peer || degree === undefined || degree >= CROWD_DEGREE) return;
     if (this.#hasLastingCopy || warnedNetworks.has(this.#network)) return;
 
     const { own, candidates, isCrowd } = peer.roster;

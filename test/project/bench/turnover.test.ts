@@ -14,14 +14,12 @@ describe('the benchmark of turnover', function () {
     assert.ok(livedMs < forMs);
   });
 
-  it('times the repairs of a crowd that lives on', () => {
-    const forMs = 240_000;
+  // The visits of a seed do not depend on the library. These two minutes have one departure, which no ring may die of.
+  it('times the repair after a single crash', () => {
+    const forMs = 120_000;
     const { isBlocked, livedMs, repairsMs } = runLife({ ...CROWD, degree: 6, forMs });
     assert.deepEqual({ isBlocked, livedMs }, { isBlocked: false, livedMs: forMs });
-
-    const timesMs = [...repairsMs.crash, ...repairsMs.close];
-    assert.ok(timesMs.length > 0, 'no owner has left');
-    // A change of a view takes at least two round trips.
-    assert.ok(Math.min(...timesMs) > 80, timesMs.join());
+    assert.deepEqual([repairsMs.crash.length, repairsMs.close.length], [1, 0]);
+    assert.ok(repairsMs.crash[0]! > 1_000, 'a crash cannot be noticed so soon');
   });
 });
