@@ -6,7 +6,7 @@ import { namedHolders } from '../../../src/services/files/swarm/search.ts';
 import { Swarm } from '../../../src/services/files/swarm/swarm.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
 import { degreeOf, SIX_REPLICAS_SEED } from '../../support/degree.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { isLong, seedsTo } from '../../support/scale.ts';
 import { storeOn } from '../../../bench/files/crowd.ts';
 import { ModelNetwork } from '../../../bench/files/model-network.ts';
 import { codeOf, isSame, JOIN, PIECE_BYTES, sample } from './world.ts';

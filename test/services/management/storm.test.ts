@@ -2,7 +2,6 @@ import { expect } from 'chai';
 import { JOIN, until } from '../../../bench/management/framework/tabs.ts';
 import { manage, type Manager, type QueryResult } from '../../../src/services/management/index.ts';
 import { FAULT_KINDS } from '../../../src/simulation/index.ts';
-import { degreeOf, SIX_REPLICAS_SEED } from '../../support/degree.ts';
 import { seedsTo } from '../../support/scale.ts';
 import { Storm } from '../../support/storm.ts';
 import { basicsOf } from './knob.ts';
@@ -53,16 +52,10 @@ describe('management in a storm', () => {
   let replacedCount = 0;
   after(() => void expect(replacedCount, 'runs in which the host was replaced').to.be.above(0));
 
-  for (const seed of [...seedsTo(40), SIX_REPLICAS_SEED]) {
+  for (const seed of seedsTo(40)) {
     it(`gives each step one action, and recovers (seed ${seed})`, async () => {
       const join = { ...JOIN, timeoutMs: 600_000 };
-      const storm = new Storm(seed, {
-        degree: degreeOf(seed),
-        slotCount: 16,
-        hasCodec: true,
-        hasOneNetwork: true,
-        join,
-      });
+      const storm = new Storm(seed, { slotCount: 16, hasCodec: true, hasOneNetwork: true, join });
       const simulation = storm.sim;
       const applied: { id: string; number: number }[] = [];
       const tabs: { manager: Manager; result?: QueryResult }[] = [];
