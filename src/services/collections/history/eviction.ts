@@ -34,7 +34,7 @@ export interface Size {
 
 /** What may give way. */
 export interface Surplus {
-  /** The id of the newest stored entry outside the reserve; null if there is none. */
+  /** The id of the newest stored entry outside the reserve that is not spared; null if there is none. */
   readonly lastId: string | null;
   /** The ids of the entries that are larger than the whole reserve, and can be shortened; newest first. */
   readonly oversized: readonly string[];
@@ -46,11 +46,18 @@ interface Search {
   readonly shards: readonly string[];
   /** Only older entries count, if it is set. */
   readonly beforeId: string | undefined;
+  /** These entries must stay. */
+  readonly sparedIds: readonly string[];
+}
+
+interface Drop extends Pick<Search, 'shards' | 'sparedIds'> {
+  readonly lastId: string;
+  readonly keyCount: number;
 }
 
 /** Fills the reserve with the newest entries. */
 export async function findSurplus(ring: Tabring, search: Search): Promise<Surplus> {
-  const { reserve } = search;
+  const { reserve, sparedIds } = search;
   const shareOf = ({ bytes, keyCount }: Size): number =>
     Math.max(bytes / reserve.bytes, keyCount / reserve.keyCount);
   const oversized: string[] = [];
@@ -58,6 +65,7 @@ export async function findSurplus(ring: Tabring, search: Search): Promise<Surplu
 
   for await (const parts of newestFirst(ring, search)) {
     const [[id, entry]] = parts;
+    if (usedShare >= 1 && sparedIds.includes(publicIdOf(id))) continue;
     if (usedShare >= 1) return { lastId: id, oversized };
 
     const sizes = await Promise.all(parts.map(part => sizeOfListed(ring, part)));
@@ -73,7 +81,7 @@ export async function findSurplus(ring: Tabring, search: Search): Promise<Surplu
 /** Drops the oldest entries until so many keys are gone, but none after `lastId`. A step goes as a whole. */
 export async function dropOldest(
   ring: Tabring,
-  { shards, lastId, keyCount }: { shards: readonly string[]; lastId: string; keyCount: number },
+  { shards, lastId, keyCount, sparedIds }: Drop,
 ): Promise<void> {
   const range = { prefix: ENTRY, reverse: false, count: keyCount / 2, shards };
   const oldest: Listed[] = [];
@@ -82,6 +90,7 @@ export async function dropOldest(
     const [id, entry] = key as Listed;
     const [previousId = ''] = oldest.at(-1) ?? [];
     if (id > lastId || (leftCount <= 0 && publicIdOf(id) !== publicIdOf(previousId))) break;
+    if (sparedIds.includes(publicIdOf(id))) continue;
     oldest.push([id, entry]);
     leftCount -= keyCountOf(entry) - 2; // Few entries have a summary and a doubt.
   }

@@ -135,6 +135,11 @@ export class Recorder implements Historian, CommitHook {
     this.#stepOf.set(tx, step);
   }
 
+  /** Runs the revert of this entry. The room for its commits must not come from that entry. */
+  whileReverting<T>(id: string, work: () => Promise<T>): Promise<T> {
+    return this.#room.sparing(id, work);
+  }
+
   note(given: StoreTransaction, change: RowChange, root?: string): void {
     const tx = forLaterWrite(given as Transaction) ?? given;
     const { context, id } = change;

@@ -62,7 +62,11 @@ export class Revert {
   }
 
   /** Resolves to whether it has written. */
-  async run(): Promise<boolean> {
+  run(): Promise<boolean> {
+    return this.#ports.recorder.whileReverting(this.#id, () => this.#run());
+  }
+
+  async #run(): Promise<boolean> {
     const { ring } = this.#ports;
     const parts = await unlessOffline(ring, this.#call.signal, signal =>
       partsOf(ring, this.#id, { ...this.#call, signal }),

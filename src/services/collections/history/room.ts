@@ -4,7 +4,7 @@ import { isVaultFull } from '../../../kit/errors.ts';
 import { asService, upkeepRuns } from '../../../kit/transactions.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import { limitOf } from '../model/errors.ts';
-import { LAST, shardOf, SHARDS } from './entries.ts';
+import { LAST, publicIdOf, shardOf, SHARDS } from './entries.ts';
 import { dropOldest, findSurplus, shorten, type Size } from './eviction.ts';
 import type { Step } from './step.ts';
 
@@ -53,6 +53,8 @@ export interface Demand {
  *
  * A write that still does not fit is refused. So only the entries of later calls push an entry out of the reserve.
  *
+ * An entry that this tab is reverting never gives way, as the revert would lose the values that it needs.
+ *
  * For example, take a quota of 1 MB, with 600 kB of rows and 300 kB of entries. An import of 200 kB first costs the
  * oldest 200 kB of entries, and then the values of its own entry. An import of 400 kB also gets `store-full`. The newest
  * 100 kB of entries stay in both cases.
@@ -66,6 +68,8 @@ export class Room {
   readonly #ring: Tabring;
   /** The evictions under way, by the step for which they run. Concurrent writes share one. */
   readonly #evictions = new Map<Step | undefined, Promise<boolean>>();
+  /** The ids of the entries that this tab is reverting, once for each call. */
+  readonly #sparedIds: string[] = [];
   /** Whether the vault's status is `'full'`. A snapshot for each commit would take too long. */
   #isShownFull = false;
   /** When the vault last refused a write of this tab, unless a probe has passed since. */
@@ -85,6 +89,17 @@ export class Room {
 
   get mayBeFull(): boolean {
     return this.#isShownFull || this.#ring.environment.now() - this.#refusedMs < STATUS_LAG_MS;
+  }
+
+  /** No eviction of this tab drops or shortens the entry while the work runs. */
+  async sparing<T>(id: string, work: () => Promise<T>): Promise<T> {
+    const sparedId = publicIdOf(id);
+    this.#sparedIds.push(sparedId);
+    try {
+      return await work();
+    } finally {
+      this.#sparedIds.splice(this.#sparedIds.indexOf(sparedId), 1);
+    }
   }
 
   /** For a write that a full vault has refused. Resolves to true if room was freed since it was tried. */
@@ -111,7 +126,12 @@ export class Room {
     // One shard can be full before the reserve is. The oldest entries then give way to this newer one.
     const keyCount = await this.#keyCount();
     if (keyCount === 0) return false;
-    await dropOldest(this.#ring, { shards: SHARDS, lastId: LAST, keyCount: DROPPED_KEYS.min });
+    await dropOldest(this.#ring, {
+      shards: SHARDS,
+      lastId: LAST,
+      keyCount: DROPPED_KEYS.min,
+      sparedIds: this.#sparedIds,
+    });
     return (await this.#keyCount()) < keyCount;
   }
 
@@ -166,16 +186,23 @@ export class Room {
   async #evictOnce(reserve: Size, { step, round }: Demand): Promise<boolean> {
     const ring = this.#ring;
     const sizes = await this.#sizesOf(SHARDS);
-    const state = JSON.stringify([sizes, reserve, step?.id]);
+    const sparedIds = this.#sparedIds;
+    const state = JSON.stringify([sizes, reserve, step?.id, sparedIds]);
     if (state === this.#exhausted) return false;
 
     const shards = SHARDS.filter((_, at) => sizes[at]?.rows !== 0);
-    const { lastId, oversized } = await findSurplus(ring, { reserve, shards, beforeId: step?.id });
-    const oldestOversized = oversized.at(-1);
+    const search = { reserve, shards, beforeId: step?.id, sparedIds };
+    const { lastId, oversized } = await findSurplus(ring, search);
+    const oldestOversized = oversized.findLast(id => !sparedIds.includes(id));
     if (lastId !== null) {
       const keyCount = sizes.reduce((sum, { rows }) => sum + rows, 0);
       const wanted = Math.max(keyCount / 16, DROPPED_KEYS.min) * 4 ** round;
-      await dropOldest(ring, { shards, lastId, keyCount: Math.min(wanted, DROPPED_KEYS.max) });
+      await dropOldest(ring, {
+        shards,
+        lastId,
+        keyCount: Math.min(wanted, DROPPED_KEYS.max),
+        sparedIds,
+      });
     } else if (oldestOversized !== undefined) {
       await shorten(ring, oldestOversized);
     } else if (step?.id !== undefined && (await shorten(ring, step.id))) {

@@ -8,6 +8,7 @@ import { collection } from '../../../../src/services/collections/index.ts';
 import { noise } from '../../../runtime/vault/group-life/book.ts';
 import { codeOf, DAY_MS, inHome, type Home } from '../../../runtime/vault/home.ts';
 import { Stubs } from '../../../support/stubs.ts';
+import { until } from '../../../support/world.ts';
 import { entriesOf, newest } from './club.ts';
 
 const QUOTA_BYTES = 200_000;
@@ -189,6 +190,40 @@ describe("the history at the vault's own quota", () => {
       const [, imported, ...others] = await entriesOf(log);
       expect(imported).to.include({ rowCount: 110, canRevert: false });
       expect(others.slice(0, 4)).to.eql(tenth);
+    }),
+  );
+
+  it(
+    'takes back an import that has filled the vault, and shortens only the entry of the revert',
+    inHome(async home => {
+      const { ring, rows, log } = await open(home);
+      await rows.insertAll(scans(110));
+      await until(home.sim, () => ring.snapshot().vault?.status === 'full');
+      const imported = await newest(log);
+
+      expect(await log.revert(imported.id)).to.equal(true);
+      expect(await rows.where({}).count()).to.equal(0);
+      const [revert, ...others] = await entriesOf(log);
+      expect(revert).to.include({ reverts: imported.id, rowCount: 110, canRevert: false });
+      expect(others).to.eql([imported]);
+    }),
+  );
+
+  it(
+    'drops newer entries for the revert of the oldest one',
+    inHome(async home => {
+      const page = await open(home);
+      const { ring, rows, log } = page;
+      await rows.insert({ id: 'first' });
+      const oldest = await newest(log);
+      await live(page);
+      await ring.put('ballast', noise(1, 130_000));
+      await until(home.sim, () => ring.snapshot().vault?.status === 'full');
+
+      expect(await log.revert(oldest.id)).to.equal(true);
+      const { entries, droppedUntilMs } = await log.page();
+      expect(droppedUntilMs).to.be.above(oldest.atMs);
+      expect(entries.at(-1)).to.eql(oldest);
     }),
   );
 
