@@ -6,6 +6,7 @@ import type { StoredChange } from './changes.ts';
 import {
   ENTRY,
   ID_LENGTH,
+  isOfStep,
   POINTER,
   prefixOf,
   publicIdOf,
@@ -13,7 +14,7 @@ import {
   shardOf,
   wholeEntry,
 } from './entries.ts';
-import type { StoredEntry } from './entries.ts';
+import type { Listed, StoredEntry } from './entries.ts';
 
 /** Each row's list costs a read of every shard. A read costs about as much as this many keys in its answer. */
 const KEYS_PER_READ = 20;
@@ -53,43 +54,73 @@ export async function findLaterEdit(
   options: StoreCallOptions,
 ): Promise<LaterEdit | null> {
   const byRow = groupsOf(changes, ({ stored }) => rowName(stored.of, stored.id));
+  const entries = await laterEntries(store, id, changes, options);
+  const commits = commitsByChange(entries);
   const reverted = new Set<string | undefined>();
 
-  for (const [partId, entry] of await laterEntries(store, id, changes, options)) {
+  for (const [partId, entry] of entries) {
+    const { reverts } = entry;
     const laterId = publicIdOf(partId);
     // A tab of 0.8.0 reverts the parts of a step one by one.
     if (reverted.has(laterId) || reverted.has(partId)) continue;
-    reverted.add(entry.reverts);
-    // A revert and its entry leave nothing. That of an earlier entry is an edit like any other.
-    if (entry.reverts !== undefined && entry.reverts > id) continue;
-    if (entry.reverts === id && isResuming) continue;
+    reverted.add(reverts);
+    if (reverts === id && isResuming) continue;
 
-    // An edit during an import has a greater id than the import, but may have come before the import reached its row.
-    const commit = entry.commit ?? partId;
+    // The ids do not order an import and an edit during it. The commits that have changed the row do.
+    const commit = commitOf([partId, entry]);
     for (const change of entry.changes) {
+      const row = rowName(change.of, change.id);
+      // A revert and its later entry leave nothing. That of an earlier entry is an edit like any other.
+      const revertsLater = (own: OwnChange): boolean => {
+        if (reverts === undefined) return false;
+        const undone = commits.get(reverts + row);
+        return undone === undefined ? reverts > id : undone > own.commit;
+      };
       const own = byRow
-        .get(rowName(change.of, change.id))
-        ?.find(one => one.commit < commit && overlaps(one, change));
+        .get(row)
+        ?.find(one => one.commit < commit && !revertsLater(one) && overlaps(one, change));
       if (own) return { stored: own.stored, later: { id: laterId, partId } };
     }
   }
   return null;
 }
 
-/** The entries of these rows after this one, newest first. */
+/** An id of the time at which this entry or part was committed. */
+export function commitOf([id, { commit }]: Listed): string {
+  return commit ?? id;
+}
+
+/** The newest commit in which an entry has changed a row, by the entry's id and the row's name. */
+function commitsByChange(newestFirst: readonly Listed[]): Map<string, string> {
+  const commits = new Map<string, string>();
+  for (const listed of newestFirst.toReversed()) {
+    const [partId, { changes }] = listed;
+    for (const change of changes) {
+      const row = rowName(change.of, change.id);
+      commits.set(partId + row, commitOf(listed));
+      commits.set(publicIdOf(partId) + row, commitOf(listed));
+    }
+  }
+  return commits;
+}
+
+/**
+ * The entries of these rows that were committed after this one began, newest commit first. A step keeps the id of its
+ * start, so the parts of earlier steps may be among them.
+ */
 async function laterEntries(
   store: Tabring,
   id: string,
   changes: readonly OwnChange[],
   options: StoreCallOptions,
-): Promise<(readonly [id: string, entry: StoredEntry])[]> {
+): Promise<Listed[]> {
   const rows = new Set(changes.map(({ stored }) => prefixOf({ ...stored, collection: stored.of })));
   const isCheaperWhole =
     rows.size > 1 &&
     (await store.partition(shardOf(id)).size(options)).rows < KEYS_PER_READ * rows.size;
   const lists = isCheaperWhole
     ? [{ prefix: POINTER, count: Infinity }]
-    : Array.from(rows, prefix => ({ prefix, after: id, count: 100 }));
+    : Array.from(rows, prefix => ({ prefix, count: 100 }));
   const ids = new Set<string>();
   await Promise.all(
     lists.map(async list => {
@@ -97,16 +128,21 @@ async function laterEntries(
         const key = list.prefix + rest;
         const row = key.slice(0, -ID_LENGTH);
         const laterId = key.slice(-ID_LENGTH);
-        if (laterId > id && publicIdOf(laterId) !== id && rows.has(row)) ids.add(laterId);
+        const mayBeLater = laterId > id || isOfStep(laterId);
+        if (mayBeLater && publicIdOf(laterId) !== id && rows.has(row)) ids.add(laterId);
       }
     }),
   );
-  const read = async (laterId: string) => {
+  const read = async (laterId: string): Promise<Listed[]> => {
     const listed = await store.partition(shardOf(laterId)).get(ENTRY + laterId, options);
+    if (!listed || (laterId < id && commitOf([laterId, listed as StoredEntry]) < id)) return [];
+
     const entry = await wholeEntry(store, laterId, listed, options);
-    return entry ? [[laterId, entry] as const] : [];
+    return entry ? [[laterId, entry]] : [];
   };
-  return (await Promise.all([...ids].sort().reverse().map(read))).flat();
+  const entries = (await Promise.all([...ids].sort().map(read))).flat();
+  const orderOf = (listed: Listed): string => commitOf(listed) + listed[0];
+  return entries.sort((a, b) => (orderOf(a) < orderOf(b) ? 1 : -1));
 }
 
 function overlaps({ stored, current }: OwnChange, later: StoredChange): boolean {

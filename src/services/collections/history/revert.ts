@@ -22,7 +22,7 @@ import {
   type Row,
   type StoredEntry,
 } from './entries.ts';
-import { findLaterEdit, type OwnChange } from './later-edits.ts';
+import { commitOf, findLaterEdit, type OwnChange } from './later-edits.ts';
 import { listNewest, partsOf, readChange, readEntry } from './listing.ts';
 import { unlessOffline } from './offline.ts';
 import type { Recorder } from './recorder.ts';
@@ -74,7 +74,7 @@ export class Revert {
     if (parts.length === 0) throw this.#gone();
     for (const [, entry] of parts) this.#checkWhole(entry);
 
-    const commits = [...groupsOf(parts, ([id, { commit }]) => commit ?? id).values()].reverse();
+    const commits = [...groupsOf(parts, commitOf).values()].reverse();
     if (commits.length === 1 || rowCountOfAll(commits) < LARGE_ITEMS_MAX) {
       try {
         return await this.#takeBack(commits, 'all');
@@ -219,12 +219,17 @@ export class Revert {
     return new RevertError(code, text, { change, laterEntry, cause });
   }
 
-  /** The newest entry of a row, if that is later than the one to revert. */
+  /** The newest entry of a row, if it has changed the row after the one to revert began. */
   async #laterEntryOf(row: Row): ReturnType<typeof readEntry> {
     const { ring } = this.#ports;
     const { found } = await listNewest(ring, { prefix: prefixOf(row), size: 1 }, this.#call);
     const [newest] = found;
-    if (!newest || newest[0] <= this.#id) return null;
+    if (!newest || newest[0] === this.#id) return null;
+
+    // An import that began earlier may have reached the row later.
+    const [partId] = newest[1][0] ?? newest;
+    const [part] = await partsOf(ring, partId, this.#call);
+    if (!part || commitOf(part) <= this.#id) return null;
     return readEntry(ring, newest, { row, isWhole: false }, this.#call);
   }
 }

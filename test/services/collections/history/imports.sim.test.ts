@@ -109,6 +109,27 @@ describe('an import in the history', () => {
       expect(await club.events.where({}).all()).to.have.deep.members(events(60, 'Old'));
     }));
 
+  it('is later than an edit that it has overwritten, although it began earlier', () =>
+    withRings({ count: 1 }, async ([ring]) => {
+      const { events: rows, log } = openClub(ring, 'Ann');
+      await rows.insert({ id: 'e99', title: 'Old' });
+      let edit: Promise<unknown> | undefined;
+      const onProgress = (count: number): void => {
+        if (count > 0) edit ??= rows.update('e99', { title: 'Edited' });
+      };
+      await importFile(rows, csvOf(events(100)), { replace: true, onProgress });
+      await edit;
+      const [edited, imported] = await entriesOf(log);
+      expect(edited!.changes[0]!.before).to.eql({ title: 'Old' });
+
+      const refusal = await log.revert(edited!.id).catch((error: unknown) => error);
+      expect((refusal as RevertError).laterEntry?.id).to.equal(imported!.id);
+
+      await log.revert(imported!.id);
+      expect(await log.revert(edited!.id)).to.equal(true);
+      expect(await rows.where({}).all()).to.eql([{ id: 'e99', title: 'Old' }]);
+    }));
+
   it('takes several transactions if it is too large for one, and resumes', () =>
     withRings({ count: 1, degree: 1 }, async ([ring]) => {
       const rows = collection<{ id: number; scan: string }>(ring, 'rows');
