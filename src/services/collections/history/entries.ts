@@ -11,6 +11,7 @@ import type {
   StoreTransactionPartition,
 } from '../support/store.ts';
 import { briefChange, shortChange, type StoredChange } from './changes.ts';
+import { packedChange, unpackedChange } from './deep-changes.ts';
 
 /*
  * The history lies in 16 partitions, the shards. The last digit of an entry's id names the shard with all its keys:
@@ -72,6 +73,8 @@ export type StoredEntry = {
   readonly changeCount?: number;
   /** Set in a summary: `bytesOf` the entry. Stored: missing up to 0.8.0. */
   readonly byteCount?: number;
+  /** Set in a summary: `count` is there only for tabs of 0.8.0, see `packed`. Stored: missing up to 0.8.0. */
+  readonly isPacked?: true;
   /** Set in a part: an id of the time of its commit. The parts of one commit have the same. */
   readonly commit?: string;
   /** Set in the parts of a revert that takes several commits, except in those of its last commit. */
@@ -128,12 +131,14 @@ export function isOfRow({ of, id }: StoredChange, row: Row): boolean {
 /** Writes an entry with its pointers and pins. */
 export function putEntry(tx: Writer, [id, entry]: Listed): void {
   const shard = tx.partition(shardOf(id));
-  if (isLarge(entry)) {
+  const stored = packed(entry);
+  if (isLarge(stored)) {
     const changes = entry.changes.slice(0, SUMMARY_ROW_COUNT).map(shortChange);
     const sizes = { changeCount: entry.changes.length, byteCount: bytesOf(entry) };
-    shard.put(ENTRY + id, { ...entry, changes, ...sizes });
-    shard.put(LARGE + id, entry);
-  } else shard.put(ENTRY + id, entry);
+    const isPacked = stored.count !== entry.count;
+    shard.put(ENTRY + id, { ...stored, changes, ...sizes, ...(isPacked && { isPacked }) });
+    shard.put(LARGE + id, stored);
+  } else shard.put(ENTRY + id, stored);
   for (const { of: collection, id: row, files = [] } of entry.changes) {
     shard.put(prefixOf({ collection, id: row }) + id, true);
     for (const file of files) putPin(tx, file, pinOf(id));
@@ -144,7 +149,7 @@ export function putEntry(tx: Writer, [id, entry]: Listed): void {
 export function deleteEntry(tx: StoreTransaction, [id, entry]: Listed): void {
   const shard = tx.partition(shardOf(id));
   shard.delete(ENTRY + id);
-  if (isLarge(entry)) shard.delete(LARGE + id);
+  if (isLarge(packed(entry))) shard.delete(LARGE + id);
   for (const { of: collection, id: row, files = [] } of entry.changes) {
     shard.delete(prefixOf({ collection, id: row }) + id);
     for (const file of files) deletePin(tx, file, pinOf(id));
@@ -155,6 +160,24 @@ export function deleteEntry(tx: StoreTransaction, [id, entry]: Listed): void {
 export function removeEntry(tx: StoreTransaction, [id, entry]: Listed): void {
   deleteEntry(tx, [id, entry]);
   tx.partition(shardOf(id)).delete(DOUBT + id);
+}
+
+/** The entry as it is stored. Tabs of 0.8.0 cannot read a packed change, so a `count` keeps them from reverting it. */
+function packed(entry: StoredEntry): StoredEntry {
+  const changes = entry.changes.map(packedChange);
+  if (!changes.some(change => change.packed)) return entry;
+  return { ...entry, changes, count: rowCountOf(entry) };
+}
+
+/** Undoes `packed`, also for a summary. The `count` stays if a row was erased since, or a change is damaged. */
+export function unpacked(stored: StoredEntry): StoredEntry {
+  const { count, isPacked, ...rest } = stored;
+  if (isPacked) return rest;
+  if (!stored.changes.some(change => change.packed)) return stored;
+
+  const changes = stored.changes.map(unpackedChange);
+  const isWhole = count === changes.length && !changes.some(change => change.isBrief);
+  return { ...(isWhole ? rest : stored), changes };
 }
 
 function isLarge(entry: StoredEntry): boolean {
@@ -169,8 +192,10 @@ export async function wholeEntry(
   options?: StoreCallOptions,
 ): Promise<StoredEntry | undefined> {
   const entry = listed as StoredEntry | undefined;
-  if (entry?.changeCount === undefined) return entry;
-  return (await source.partition(shardOf(id)).get(LARGE + id, options)) as StoredEntry | undefined;
+  if (entry?.changeCount === undefined) return entry && unpacked(entry);
+
+  const large = await source.partition(shardOf(id)).get(LARGE + id, options);
+  return large === undefined ? undefined : unpacked(large as StoredEntry);
 }
 
 export async function entryIn(tx: StoreTransaction, id: string): Promise<StoredEntry | undefined> {

@@ -19,7 +19,7 @@ import {
   type Listed,
   type StoredEntry,
 } from './entries.ts';
-import { partsOf } from './listing.ts';
+import { listedOf, partsOf } from './listing.ts';
 
 /* Finds, drops and shortens entries. `Room` has the rule, and decides when. */
 
@@ -152,7 +152,7 @@ async function* newestFirst(
   const range = { prefix: ENTRY, after: beforeId, reverse: true, count: 100, shards };
   let parts: [Listed, ...Listed[]] | undefined;
   for await (const key of scan(ring, range, {})) {
-    const part = key as Listed;
+    const part = listedOf(key);
     if (parts && publicIdOf(parts[0][0]) === publicIdOf(part[0])) {
       parts.push(part);
     } else {

@@ -14,6 +14,7 @@ import {
   shardOf,
   SHARDS,
   timeOf,
+  unpacked,
   wholeEntry,
   type Listed,
   type Row,
@@ -23,6 +24,11 @@ import type { HistoryChange, HistoryEntry } from './types.ts';
 
 /** A key of a list, without its prefix. The value is a listed entry, or true in the list of a row. */
 type Key = readonly [id: string, value: Value];
+
+/** The entry of a key in the list of all entries. */
+export function listedOf([id, value]: Key): Listed {
+  return [id, unpacked(value as StoredEntry)];
+}
 
 /** Groups the keys by the id that the application sees, in their order. */
 export function byEntry(keys: readonly Key[]): Map<string, Key[]> {
@@ -55,14 +61,14 @@ export async function partsOf(
   // A tab of 0.8.0 passes on the id of a single part.
   if (!isOfStep(id) || id !== publicIdOf(id)) {
     const entry = await store.partition(shardOf(id)).get(ENTRY + id, options);
-    return entry ? [[id, entry as StoredEntry]] : [];
+    return entry ? [[id, unpacked(entry as StoredEntry)]] : [];
   }
 
   const start = id.slice(0, -NO_PART.length);
   const range = { prefix: ENTRY + start, reverse: false, count: 4 * SHARDS.length };
   const parts: Listed[] = [];
   for await (const [number, entry] of scan(store, range, options)) {
-    parts.push([start + number, entry as StoredEntry]);
+    parts.push([start + number, unpacked(entry as StoredEntry)]);
   }
   return parts;
 }
@@ -77,7 +83,7 @@ export async function readEntry(
   { row, isWhole }: { readonly row: Row | undefined; readonly isWhole: boolean },
   options: StoreCallOptions,
 ): Promise<HistoryEntry | null> {
-  const parts = row ? await partsOf(store, id, options) : (keys as readonly Listed[]).toReversed();
+  const parts = row ? await partsOf(store, id, options) : keys.map(listedOf).reverse();
   const hasRow = ({ changes }: StoredEntry): boolean =>
     !row || changes.some(change => isOfRow(change, row));
 

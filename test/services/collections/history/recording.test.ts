@@ -197,7 +197,7 @@ describe('the history', () => {
     }));
 
   it(
-    'keeps an entry without values of a change that is too large or too deep, and none if that does not fit',
+    'keeps an entry without values of a change that is too large, and none if that does not fit',
     alone(async ({ ring }) => {
       const { rows, log } = openPlain(ring);
       const bytes = (length: number, fill = 0) => new Uint8Array(length).fill(fill);
@@ -208,16 +208,12 @@ describe('the history', () => {
       expect(entry).to.include({ canRevert: false, rowCount: 1, author: 'Bob' });
       expect(entry.changes[0]).to.deep.include({ id: 'large', type: 'update', after: {} });
       expect(await codeOf(log.revert(entry.id))).to.equal('irreversible');
-      await rows.put({
-        id: 'deep',
-        tree: numbered(62).reduce<never>(tree => [tree] as never, 1 as never),
-      });
-      expect(await newest(log)).to.include({ canRevert: false });
+      await rows.put({ id: 'small' });
       await ring.transaction(async tx => {
-        await rows.in(tx).delete('deep');
+        await rows.in(tx).delete('small');
         for (const { id } of numbered(4)) tx.put(`ballast ${id}`, bytes(2 ** 20 - 10));
       });
-      expect([await rows.get('deep'), (await entriesOf(log)).length]).to.eql([undefined, 3]);
+      expect([await rows.get('small'), (await entriesOf(log)).length]).to.eql([undefined, 3]);
     }),
   );
 
