@@ -110,14 +110,15 @@ describe('an import in the history', () => {
     }));
 
   it('is later than an edit that it has overwritten, although it began earlier', () =>
-    withRings({ count: 1 }, async ([ring]) => {
+    withRings({ count: 2 }, async ([ring, other]) => {
+      const bob = openClub(other, 'Bob');
       const { events: rows, log } = openClub(ring, 'Ann');
-      await rows.insert({ id: 'e99', title: 'Old' });
+      await rows.insert({ id: 'e199', title: 'Old' });
       let edit: Promise<unknown> | undefined;
       const onProgress = (count: number): void => {
-        if (count > 0) edit ??= rows.update('e99', { title: 'Edited' });
+        if (count > 0) edit ??= bob.events.update('e199', { title: 'Edited' });
       };
-      await importFile(rows, csvOf(events(100)), { replace: true, onProgress });
+      await importFile(rows, csvOf(events(200)), { replace: true, onProgress });
       await edit;
       const [edited, imported] = await entriesOf(log);
       expect(edited!.changes[0]!.before).to.eql({ title: 'Old' });
@@ -127,7 +128,7 @@ describe('an import in the history', () => {
 
       await log.revert(imported!.id);
       expect(await log.revert(edited!.id)).to.equal(true);
-      expect(await rows.where({}).all()).to.eql([{ id: 'e99', title: 'Old' }]);
+      expect(await rows.where({}).all()).to.eql([{ id: 'e199', title: 'Old' }]);
     }));
 
   it('takes several transactions if it is too large for one, and resumes', () =>
