@@ -10,11 +10,13 @@ import {
   POINTER,
   prefixOf,
   publicIdOf,
+  rowCountOf,
   scan,
   shardOf,
   wholeEntry,
 } from './entries.ts';
 import type { Listed, StoredEntry } from './entries.ts';
+import { listedOf } from './listing.ts';
 
 /** Each row's list costs a read of every shard. A read costs about as much as this many keys in its answer. */
 const KEYS_PER_READ = 20;
@@ -79,10 +81,38 @@ export async function findLaterEdit(
       const own = byRow
         .get(row)
         ?.find(one => one.commit < commit && !revertsLater(one) && overlaps(one, change));
-      if (own) return { stored: own.stored, later: { id: laterId, partId } };
+      if (!own) continue;
+      if (!(await hasShortRevert(store, [partId, entry], options))) {
+        return { stored: own.stored, later: { id: laterId, partId } };
+      }
+      reverted.add(laterId);
+      break;
     }
   }
   return null;
+}
+
+/** Whether a revert with a short entry has taken this one back. Such an entry is missing from the lists of most rows. */
+async function hasShortRevert(
+  store: Tabring,
+  [partId, entry]: Listed,
+  options: StoreCallOptions,
+): Promise<boolean> {
+  // A short entry names at least one row.
+  if (!isOfStep(partId) && rowCountOf(entry) === 1) return false;
+
+  const id = publicIdOf(partId);
+  const range = { prefix: ENTRY, after: partId, reverse: false, count: 100 };
+  let isShort = false;
+  let isFinished = false;
+  for await (const key of scan(store, range, options)) {
+    const [, { reverts, count, isUnfinished }] = listedOf(key);
+    if (reverts !== id) continue;
+    isShort ||= count !== undefined;
+    isFinished ||= !isUnfinished;
+    if (isShort && isFinished) return true;
+  }
+  return false;
 }
 
 /** An id of the time at which this entry or part was committed. */

@@ -131,6 +131,25 @@ describe('an import in the history', () => {
       expect(await rows.where({}).all()).to.eql([{ id: 'e199', title: 'Old' }]);
     }));
 
+  it('is not in the way after a revert whose entry is short', () =>
+    withRings({ count: 1, degree: 1 }, async ([ring]) => {
+      const rows = collection(ring, 'rows');
+      const scans = (letter: string) =>
+        Array.from({ length: 24 }, (_, id) => ({ id, scan: letter.repeat(70_000) }));
+      await rows.insertAll(scans('o'));
+      const log = history(ring, { of: [rows] });
+      for (const { id } of scans('')) await rows.update(id, { isChecked: true });
+      const edits = await entriesOf(log);
+      await rows.insertAll(scans('n'), { replace: true });
+
+      await log.revert((await newest(log)).id);
+      const { changes, canRevert } = await newest(log);
+      expect(canRevert).to.equal(false);
+      const named = new Set(changes.map(({ id }) => id));
+      const unnamed = edits.find(edit => !named.has(edit.changes[0]!.id));
+      expect(await log.revert(unnamed!.id)).to.equal(true);
+    }));
+
   it('takes several transactions if it is too large for one, and resumes', () =>
     withRings({ count: 1, degree: 1 }, async ([ring]) => {
       const rows = collection<{ id: number; scan: string }>(ring, 'rows');
