@@ -128,6 +128,18 @@ describe('a crowd', () => {
       await m.expectData('A');
     }, OPTIONS));
 
+  it('gives the senior half again when it disperses, so that all others may vanish together', () =>
+    meet(async m => {
+      await beginCrowd(m, 'BCDE');
+      for (const name of 'ZYB') m.sim.close(m.of(name));
+      await m.expect('A:AACD', 1_000);
+      await m.sim.sleep(1_000);
+
+      for (const name of 'CDE') m.sim.crash(m.of(name));
+      await m.expect('A:AAAA');
+      await m.expectData('A');
+    }, OPTIONS));
+
   it('passes a spare cell to a newcomer without waiting for a quiet moment', () =>
     meet(async m => {
       await beginCrowd(m, '');
@@ -161,6 +173,7 @@ describe('the lone member of a crowd', () => {
       await leaveAlone(m);
       const [epoch] = m.epochs;
       await m.arrive('B');
+      await m.sim.sleep(1_000);
       m.sim.close(m.of('A'));
       while (!m.owners.includes('B') || m.epochs.includes(epoch!)) await m.sim.sleep(10);
       assert.doesNotMatch(m.owners, /BB/);
@@ -223,6 +236,15 @@ describe('a crowd that has outgrown compact placement', () => {
     meet(
       async m => {
         const owners = await spread(m);
+
+        // Some of these links exist by chance, or are left over from compact placement. They must be kept on purpose.
+        for (const view of m.views) {
+          const owning = m.sim.livePeers.filter(({ id }) => view.owners.includes(id));
+          for (const { id, peer } of owning) {
+            assert.ok(view.owners.every(other => other === id || peer?.keeper?.needsLink(other)));
+          }
+        }
+
         for (const name of owners.slice(2)) m.sim.close(m.of(name));
         await m.sim.sleep(10_000);
         await m.expectData(owners[0]!);

@@ -29,9 +29,14 @@ export const turnoverArea: Area = {
     },
     'src/core/replication/views/departures.ts': {
       'keeps-half-in-a-crowd': {
-        source: `if (this.#roster.isCrowd) return false;`,
+        source: `if (this.#roster.isCrowd && !this.#isDispersing(nowMs)) return false;`,
         replacement: ``,
         why: 'The crash of the senior blocks a crowd after each departure.',
+      },
+      'dispersing-crowd-keeps-no-half': {
+        source: ` && !this.#isDispersing(nowMs)`,
+        replacement: ``,
+        why: 'The oldest member is blocked when the last laptops of a crowd close together.',
       },
       'any-departure-extends-the-half': {
         source: `isEnding ? Math.max(...timesMs) : Math.min(...timesMs)`,
