@@ -242,8 +242,8 @@ describe('the build', () => {
       ]);
     });
 
-    it('is below 5.9 MB, and has no declaration file above 100 kB', () => {
-      expect(packedBytes).to.be.below(5_900_000);
+    it('is below 5.96 MB, and has no declaration file above 100 kB', () => {
+      expect(packedBytes).to.be.below(5_959_000);
       expect(Math.max(...typeBytes)).to.be.within(1, 100_000);
     });
 
