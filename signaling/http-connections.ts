@@ -20,6 +20,12 @@ const CHECK_MS = 1_000;
 /** Closes a connection on which nothing moves. Behind a proxy, the system's buffers hide a slow reader for minutes. */
 const STALL_MS = 300_000;
 
+/**
+ * How long an idle connection of a proxy stays open. Routers keep theirs for up to 90 s. The server must not close it
+ * first, because the proxy answers a request that crosses the close with a 502.
+ */
+const PROXY_IDLE_MS = 125_000;
+
 /** A browser and its proxies send about thirty headers. Each takes some objects, however short it is. */
 const HEADER_COUNT_MAX = 128;
 
@@ -34,14 +40,15 @@ export const STREAM_BYTES = 16 * 1024;
 
 type Options = {
   readonly holdings: Holdings;
-  readonly trustsProxy: boolean;
+  /** See `addressHeaderOf`. */
+  readonly addressHeader: string | null;
   /** Called for one request of a connection at a time. */
   readonly onRequest: RequestListener;
   readonly onUpgrade: (request: IncomingMessage, stream: Duplex, head: Buffer) => void;
 };
 
 /** An HTTP server for `countConnections`. */
-export function createHttpServer(): Server {
+export function createHttpServer({ isBehindProxy }: { readonly isBehindProxy: boolean }): Server {
   const server = createServer({
     connectionsCheckingInterval: CHECK_MS,
     requestTimeout: REQUEST_TIMEOUT_MS,
@@ -51,6 +58,8 @@ export function createHttpServer(): Server {
   });
   server.maxHeadersCount = HEADER_COUNT_MAX;
   server.timeout = STALL_MS;
+  // Without a proxy, each browser has connections of its own. Node closes those after five idle seconds.
+  if (isBehindProxy) server.keepAliveTimeout = PROXY_IDLE_MS;
   return server;
 }
 
@@ -92,9 +101,9 @@ class HttpConnection {
   constructor(socket: Socket, options: Options) {
     this.#socket = socket;
     this.#options = options;
-    const address = addressOf({ headers: {}, socket }, false);
+    const address = addressOf({ headers: {}, socket }, null);
     // With a trusted proxy, only a request tells the visitor's address.
-    this.#holding = options.holdings.connect(socket, options.trustsProxy ? null : address);
+    this.#holding = options.holdings.connect(socket, options.addressHeader ? null : address);
     this.#holding.hold(CONNECTION_BYTES);
     socket.prependListener('data', this.#onData);
   }
@@ -112,7 +121,7 @@ class HttpConnection {
     const earlierBytes = this.#readBytes - this.#lastReadBytes;
     this.#readBytes = this.#lastReadBytes;
     const bytes = REQUEST_BYTES + headBytesOf(request);
-    holding.address = addressOf(request, this.#options.trustsProxy);
+    holding.address = addressOf(request, this.#options.addressHeader);
     holding.hold(bytes);
     response.once('close', () => {
       this.#requestCount -= 1;
@@ -140,10 +149,10 @@ class HttpConnection {
     if (holding.isEnded) return false;
 
     this.#socket.off('data', this.#onData);
-    holding.address = addressOf(request, this.#options.trustsProxy);
+    holding.address = addressOf(request, this.#options.addressHeader);
     holding.hold(-CONNECTION_BYTES - this.#readBytes);
     // An id or an address is a part of a longer text, which it keeps in memory.
-    const forwarded = request.headers['x-forwarded-for'] ?? '';
+    const forwarded = request.headers[this.#options.addressHeader ?? 'x-forwarded-for'] ?? '';
     holding.keep(2 * (request.url?.length ?? 0) + forwarded.length);
     return !holding.isEnded;
   }

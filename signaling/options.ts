@@ -23,6 +23,8 @@ type ServerOptions = {
   readonly totals?: Partial<Amounts>;
   /** Whether the last entry of `X-Forwarded-For` is the visitor's address. Default false. */
   readonly trustsProxy?: boolean;
+  /** A header that the host overwrites with the visitor's address. It is read in place of `X-Forwarded-For`. */
+  readonly clientIpHeader?: string | undefined;
   /** A websocket is pinged after this long without traffic, and closed after three times as long. Default 10,000. */
   readonly pingMs?: number;
   /** How long a page that was reported unreachable has to answer a ping. Default 3,000. */
@@ -37,6 +39,8 @@ type ServerOptions = {
   readonly site?: RequestListener | undefined;
   /** Called for each refused request or connection. `reason` comes from a fixed set. */
   readonly onRefusal?: (reason: string, message: string) => void;
+  /** Called when the options seem not to fit the host. */
+  readonly onWarning?: (message: string) => void;
   /** Called with internal errors of the server. */
   readonly onError?: (error: unknown) => void;
 };

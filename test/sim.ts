@@ -220,6 +220,9 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   vault: {
     run: async seed => (await import('./runtime/vault/storm.ts')).runStorm(seed),
   },
+  outage: {
+    run: async seed => (await import('./runtime/outage/storm.ts')).runStorm(seed),
+  },
   mishaps: {
     options: ['log'],
     run: async (seed, { log = false }) =>

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { TabringError } from '../../../src/core/kernel/errors.ts';
-import type { Introduction } from '../../../src/runtime/bootstrap/bootstrap.ts';
+import type { IntroduceOptions, Introduction } from '../../../src/runtime/bootstrap/bootstrap.ts';
 import { CombinedBootstrap } from '../../../src/runtime/bootstrap/combined-bootstrap.ts';
 import type { PageBootstrap, PageContact } from '../../../src/runtime/bootstrap/page-bootstrap.ts';
 import type { Link } from '../../../src/runtime/link/link.ts';
@@ -146,6 +146,28 @@ describe('CombinedBootstrap', () => {
       'founder',
       'joiner',
     ]);
+  });
+
+  it('takes a foreign answer for an outage, unless the device is new', async () => {
+    const { signal } = new AbortController();
+    const introduceWith = (options: Partial<IntroduceOptions>) => {
+      const { server, bootstrap } = open();
+      server.answer = () => Promise.reject(new TabringError('signaling-invalid', 'a parked page'));
+      return bootstrap
+        .introduce({ holdsStore: false, signal, ...options })
+        .finally(() => bootstrap.close());
+    };
+
+    await expectCode(introduceWith({ storedShare: async () => 'none' }), 'signaling-invalid');
+    await expectCode(introduceWith({ storedShare: async () => 'some' }), 'signaling-unreachable');
+    const withMajority = await introduceWith({ storedShare: async () => 'majority' });
+    const returning = await introduceWith({ isReturning: true, holdsStore: true });
+    for (const introduction of [withMajority, returning]) {
+      expect(introduction).to.nested.include({
+        role: 'founder',
+        'outage.code': 'signaling-unreachable',
+      });
+    }
   });
 
   it('tries the server’s members when no tab of this browser can be reached', async () => {

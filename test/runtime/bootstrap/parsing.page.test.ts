@@ -72,7 +72,11 @@ describe('an answer of the signaling server', () => {
     expect(answer({}, 404)).to.equal('signaling-invalid');
     expect(answer('Bad gateway', 502)).to.equal('signaling-unreachable');
     expect(read(() => parseAnswer(500, ' '))).to.equal('signaling-unreachable');
-    expect(read(() => parseAnswer(500, 'Oops'))).to.equal('signaling-invalid');
+    expect(read(() => parseAnswer(500, 'Oops'))).to.equal('signaling-unreachable');
+    expect(read(() => parseAnswer(521, '<title>Web server is down</title>'))).to.equal(
+      'signaling-unreachable',
+    );
+    expect(answer(refusal('NO_HEALTHY_UPSTREAM'), 503)).to.equal('signaling-unreachable');
   });
 
   it('gives ICE servers only in the shape that browsers take', () => {

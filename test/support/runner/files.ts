@@ -25,6 +25,7 @@ export const SHORT_SIMULATIONS = [
   'core/routing/routing',
   'core/scenario/register',
   'core/transaction/hot-key',
+  'runtime/outage/outage',
   'services/files/files',
   'services/streams/tree/faults',
   'simulation/join',

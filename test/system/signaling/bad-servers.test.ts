@@ -22,7 +22,6 @@ const INVALID: readonly [string, RequestListener][] = [
   ['another protocol', (_, response) => response.end('{"protocol":2,"iceServers":[]}')],
   ['bytes', (_, response) => response.end(randomBytes(1_000))],
   ['404', (_, response) => response.writeHead(404).end('Not found')],
-  ['500 and a page', (_, response) => response.writeHead(500).end('<h1>Oops</h1>')],
   ['ICE servers that are none', (_, response) => response.end(hello([{ urls: 'http://x' }]))],
   ['a redirection to itself', (_, response) => response.writeHead(302, { location: '' }).end()],
   ['an answer without end', endless],
@@ -38,6 +37,10 @@ const UNREACHABLE: readonly [string, () => Promise<BadServer>][] = [
   ['bytes that are no HTTP', () => serveTcp(socket => socket.end(randomBytes(100)))],
   ['a connection that breaks', () => serveTcp(socket => socket.destroy())],
   ['a proxy’s 502', () => serveHttp((_, response) => response.writeHead(502).end('Bad gateway'))],
+  [
+    '500 and a page',
+    () => serveHttp((_, response) => response.writeHead(500).end('<h1>Oops</h1>')),
+  ],
   ['a proxy’s empty 500', () => serveHttp((_, response) => response.writeHead(500).end())],
   [
     'a hello and no websocket',

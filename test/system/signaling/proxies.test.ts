@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { mkdtempSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import fc from 'fast-check';
 import { WebSocket } from 'ws';
 import { helloOf, recordOf, VaultClient } from '../../../scripts/lab/vault-client.ts';
-import { addressOf } from '../../../signaling/addresses.ts';
+import { addressHeaderOf, addressOf } from '../../../signaling/addresses.ts';
+import { parseCommand } from '../../../signaling/command-line.ts';
 import { parseUrl } from '../../../signaling/http.ts';
 import { startSignaling, type SignalingOptions } from '../../../signaling/server.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
@@ -14,8 +17,11 @@ const SEED = { seed: 1 };
 const [ANN, BOB] = ['203.0.113.1', '203.0.113.2'];
 const from = (address: string) => ({ 'x-forwarded-for': address });
 
+const FOLDER = temporaryFolder();
+const newVaults = (): string => mkdtempSync(resolve(FOLDER, 'vaults-'));
+
 async function start(t: TestContext, options: Partial<SignalingOptions>) {
-  const server = await startSignaling({ port: 0, vaults: temporaryFolder(), ...options });
+  const server = await startSignaling({ port: 0, vaults: newVaults(), ...options });
   t.after(() => server.close());
   /** Null if the websocket is refused. */
   const open = (path: string, address = ANN): Promise<WebSocket | null> => {
@@ -33,7 +39,10 @@ async function start(t: TestContext, options: Partial<SignalingOptions>) {
 describe('one address', () => {
   it('is the last forwarded one, and without trust only a public one of its own', () => {
     const of = (remoteAddress: string, headers: Record<string, string>, isTrusted: boolean) =>
-      addressOf({ headers, socket: { remoteAddress } }, isTrusted);
+      addressOf(
+        { headers, socket: { remoteAddress } },
+        addressHeaderOf({ trustsProxy: isTrusted }),
+      );
     assert.equal(of('127.0.0.1', from(`${BOB}, ${ANN}:5000`), true), ANN);
     assert.equal(of(`::ffff:${ANN}`, {}, false), ANN);
     assert.equal(of('::1', from('[2001:DB8:0:1::7]:80'), true), of('2001:db8::1', {}, false));
@@ -48,7 +57,10 @@ describe('one address', () => {
       SEED,
     );
     fc.assert(
-      fc.property(fc.ipV6(), text => of('::1', from(text), true) !== null),
+      fc.property(
+        fc.ipV6().filter(text => /^[23][\da-f]{3}:/.test(text)),
+        text => of('::1', from(text), true) !== null,
+      ),
       SEED,
     );
   });
@@ -100,6 +112,99 @@ describe('one address', () => {
       statuses.push((await fetch(`${server.url}/rendezvous`, asked)).status);
     }
     assert.deepEqual(statuses, [200, 200, 503, 200, 200]);
+  });
+});
+
+describe('a host that ends X-Forwarded-For with an address of its own', () => {
+  const onFly = (visitor: string) => ({
+    ...from(`${visitor}, 198.51.100.1`),
+    'fly-client-ip': visitor,
+  });
+  const onRender = (visitor: string) => from(`${visitor}, 198.51.100.28, 10.0.6.53`);
+
+  /** Starts the server with these flags, and collects its warnings. */
+  async function startWith(t: TestContext, flags: string) {
+    const command = parseCommand([
+      '--vaults',
+      newVaults(),
+      ...`--port 0 --vault-rate 10 ${flags}`.split(' '),
+    ]);
+    assert.equal(command.type, 'serve');
+    const warnings: string[] = [];
+    const { server } = await start(t, {
+      ...command.options,
+      onWarning: text => warnings.push(text),
+    });
+
+    let nextId = 0;
+    const createVaults = async (
+      count: number,
+      headers: Record<string, string>,
+    ): Promise<number> => {
+      let createdCount = 0;
+      for (let i = 0; i < count; i++) {
+        const tab = await VaultClient.join({ url: server.url, headers }, helloOf(`${nextId++}`));
+        const [result] = await Promise.allSettled([tab.replace(recordOf(1))]);
+        if (result.status === 'fulfilled') createdCount += 1;
+      }
+      return createdCount;
+    };
+    const openPages = async (
+      count: number,
+      headersOf: (visitor: string) => Record<string, string>,
+    ) => {
+      for (let i = 0; i < count; i++) {
+        const url = `ws://127.0.0.1:${server.port}/signaling/peerjs?key=peerjs&token=t&id=p${nextId++}`;
+        await once(new WebSocket(url, { headers: headersOf(`203.0.113.${i}`) }), 'open');
+      }
+    };
+    return { server, warnings, createVaults, openPages };
+  }
+
+  it('lets Bob create a vault after Ann has used up her part, with --client-ip-header', async t => {
+    const { createVaults } = await startWith(t, '--trust-proxy --client-ip-header Fly-Client-IP');
+    assert.equal(await createVaults(5, onFly(ANN)), 4);
+    assert.equal(await createVaults(1, onFly(BOB)), 1);
+  });
+
+  it('has only the totals if that address is private', async t => {
+    const { createVaults } = await startWith(t, '--trust-proxy');
+    assert.equal(await createVaults(5, onRender(ANN)), 5);
+    assert.equal(await createVaults(6, onRender(BOB)), 5);
+  });
+
+  it('is reported once, after a hundred pages', async t => {
+    const { warnings, openPages } = await startWith(t, '--trust-proxy');
+    await openPages(99, onFly);
+    assert.equal(warnings.length, 0);
+    await openPages(101, onFly);
+    assert.equal(warnings.length, 1);
+    assert.match(warnings[0]!, /same address.*--client-ip-header/);
+  });
+
+  it('is not reported with the right header, but a missing header is', async t => {
+    const { warnings, openPages } = await startWith(t, '--client-ip-header Fly-Client-IP');
+    await openPages(100, onFly);
+    assert.equal(warnings.length, 0);
+    await openPages(100, onRender);
+    assert.match(warnings.join(), /public address in the header Fly-Client-IP/);
+  });
+
+  it('may keep an idle connection for longer than 90 s', async t => {
+    for (const flags of ['--trust-proxy', '--client-ip-header Fly-Client-IP']) {
+      const { server } = await startWith(t, flags);
+      const { headers } = await fetch(`${server.url}/health`);
+      assert.equal(headers.get('keep-alive'), 'timeout=125');
+    }
+  });
+
+  it('needs the name of a header in the flag', () => {
+    for (const name of ['', 'Fly-Client-IP: 1']) {
+      assert.throws(
+        () => parseCommand(['--client-ip-header', name]),
+        /must be the name of a header/,
+      );
+    }
   });
 });
 

@@ -63,7 +63,7 @@ const NO_SERVERS: readonly NoServer[] = [
   ['HTML', 'signaling-invalid', http((_, response) => void response.end('<h1>Welcome</h1>'))],
   ['other JSON', 'signaling-invalid', http((_, response) => void response.end('{"a":1}'))],
   ['an endless answer', 'signaling-invalid', http(endless)],
-  ['500', 'signaling-invalid', http((_, response) => void response.writeHead(500).end('Oops'))],
+  ['500', 'signaling-unreachable', http((_, response) => void response.writeHead(500).end('Oops'))],
   ['404', 'signaling-invalid', http((_, response) => void response.writeHead(404).end('None'))],
   [
     'a proxy’s 502',
