@@ -50,6 +50,7 @@ model and turnover. The layers and their options:
     --restores      backups replace the network on some days, and browsers of all earlier lineages return
     --log           print each arrival, departure, write and change of lineage
   vault             transactions while the runner of a vault is cut off or crashes, and the server restarts
+  outage            browsers without a vault reload while the signaling server is down
   mishaps           the folder of a vault is lost or put back, snapshots are restored, and tabs close during repairs
     --log           print each arrival, mishap and write
   life              months of short visits to a group's page, among all features of a page with a vault
