@@ -15,6 +15,26 @@ function run(test: (world: World) => Promise<void>): Promise<void> {
   return world.sim.drive(() => test(world), { withinMs: 2 * DAY_MS });
 }
 
+describe('the label of a missing peer', () => {
+  it('reaches each newcomer as it joins, also when the waiting pages have gone quiet', () =>
+    run(async world => {
+      const { sim } = world;
+      const server = await sim.join({ ...JOIN, role: 'always-on', label: 'server' });
+      await world.join();
+      await sim.sleep(20_000);
+      sim.crash(server);
+      await sim.sleep(60_000);
+
+      const labelAfterJoining = async (): Promise<string | null | undefined> => {
+        const guest = await sim.join({ ...JOIN, role: 'guest' });
+        await sim.sleep(1_500);
+        return guest.missing?.peers[0]?.label;
+      };
+      const labels = await Promise.all([1, 2, 3].map(labelAfterJoining));
+      assert.deepEqual(labels, ['server', 'server', 'server']);
+    }));
+});
+
 describe('presentMs of a missing peer', () => {
   const visits = [
     { stayMs: 30_000, aheadMs: 0, range: [20_000, 31_000] },

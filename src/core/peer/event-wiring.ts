@@ -73,6 +73,7 @@ export function onEvent(modules: PeerModules, event: PeerEvent): void {
       return keeper?.onRangeChanged(event, out);
     case 'ring.succChanged':
       ring.onChanged(out);
+      keeper?.absences.onSuccessorChanged();
       return fingers.wake(out);
     case 'ring.mergeStarted':
       return keeper?.parts.backoff.resumeRing(out);

@@ -150,6 +150,11 @@ export class Absences {
     this.#check.setIn(CHECK_MS, out);
   }
 
+  /** The new successor may have just joined. It has no labels of missing peers, and the next reminder may be far off. */
+  onSuccessorChanged(): void {
+    if (this.#hasToldSuccessors) this.#tellSuccessors();
+  }
+
   /** The link to the peer has ended or is silent. */
   onLost(peer: PeerId, out: ReplicaOut): void {
     this.#reached.delete(peer);
@@ -216,7 +221,17 @@ export class Absences {
       }
     }
     slots.flush(out);
-    for (const peer of missing) if (post.isGone(peer.id)) this.#known.onMissing(peer);
+
+    const gone = missing.filter(({ id }) => post.isGone(id));
+    const hasNewLabel = gone.some(({ id, label }) => label && !this.#known.describe(id, 0).label);
+    for (const peer of gone) this.#known.onMissing(peer);
+
+    // A newcomer may have found the block by itself, and reported it without labels.
+    if (hasNewLabel && this.#hasToldSuccessors) {
+      this.#report(out);
+      this.#tellSuccessors();
+    }
+
     if (this.#watched.size === count) return;
     for (const { id } of missing) this.#reached.delete(id);
     this.#check.setIn(0, out);
@@ -360,7 +375,7 @@ export class Absences {
       }
     }
     this.#known.flush(out);
-    const names = missing.map(({ id, presentMs }) => `${id} ${presentMs === PRESENT_MS_MAX}`);
+    const names = missing.map(one => `${one.id} ${one.label} ${one.presentMs === PRESENT_MS_MAX}`);
     const page = reason ? `${reason} ${share > 0} ${names.join()}` : '';
     if (page !== this.#told.page) out.emit({ type: 'replica.absenceChanged' });
     this.#told.page = page;
@@ -373,6 +388,11 @@ export class Absences {
     const silenceMs = this.#parts.post.silenceMs(peer);
     const heardMs = this.#ports.wallMs() - (Number.isFinite(silenceMs) ? silenceMs : 0);
     if (this.#known.onSeen(peer, { firstVisitMs, heardMs })) this.#check.setIn(PRESENCE_MS, out);
+  }
+
+  /** Whether a roll call has confirmed the present block. */
+  get #hasToldSuccessors(): boolean {
+    return this.#told.successors !== '';
   }
 
   /** News goes to all successors. Reminders go to the first one only, in case a message was lost. */
