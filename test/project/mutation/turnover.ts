@@ -3,8 +3,24 @@ import { mutantsOf, type Area } from './mutant.ts';
 /** How a crowd is recognized, and how it places and repairs its cells. */
 export const turnoverArea: Area = {
   name: 'turnover',
-  tests: ['test/core/ring/crowd-cards.test.ts', 'test/core/scenario/crowd-placement.sim.test.ts'],
+  tests: [
+    'test/core/ring/crowd-cards.test.ts',
+    'test/core/scenario/crowd-placement.sim.test.ts',
+    'test/api/crowd-warning.sim.test.ts',
+  ],
   mutants: mutantsOf({
+    'src/api/monitoring/crowd-warning.ts': {
+      'crowd-warns-again': {
+        source: `warnedNetworks.add(this.#network);`,
+        replacement: ``,
+        why: 'The console fills with the same warning.',
+      },
+      'crowd-with-six-replicas-warns': {
+        source: `degree >= CROWD_DEGREE`,
+        replacement: `degree > CROWD_DEGREE`,
+        why: 'A network is told to use the remedy that it has.',
+      },
+    },
     'src/core/replication/views/turnover.ts': {
       'one-replacement-makes-a-crowd': {
         source: `this.#lastReplacementMs + CROWD_MS`,

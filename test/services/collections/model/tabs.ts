@@ -4,6 +4,7 @@ import { serve, type Gateway } from '../../../../src/services/access/gateway/ind
 import { outbox, type Outbox } from '../../../../src/services/collections/index.ts';
 import { Simulation } from '../../../../src/simulation/index.ts';
 import { simulatedDevice, type SimulatedDevice } from '../../../../src/testing/simulation/index.ts';
+import { degreeOf } from '../../../support/degree.ts';
 import type { Levels } from './model-access.ts';
 import { Page, type Store } from './page.ts';
 import { QUOTA_BYTES, ROOMS } from './program.ts';
@@ -92,7 +93,7 @@ export class Tabs {
     this.sim = new Simulation({
       seed,
       slotCount: 1,
-      degree: hasReplicas ? 4 : 1,
+      degree: hasReplicas ? degreeOf(seed) : 1,
       hasCodec: false,
       hasManyFounders: true,
     });
