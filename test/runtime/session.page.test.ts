@@ -1,14 +1,18 @@
 import { expect } from 'chai';
+import { TabringError } from '../../src/core/kernel/errors.ts';
 import { BroadcastBootstrap } from '../../src/runtime/bootstrap/broadcast-bootstrap.ts';
 import { pageClock } from '../../src/runtime/clock.ts';
 import { PageSession } from '../../src/runtime/session.ts';
 import { OwnStore } from '../../src/runtime/store/own-store.ts';
+import { expectCode } from '../support/errors.ts';
 
 const ignore = (): void => {};
 
 /** A session whose signaling server never names its ICE servers. */
-function sessionOf(network: string): PageSession {
-  const bootstrap = new BroadcastBootstrap({ network, localLinks: 'always' });
+function sessionOf(
+  network: string,
+  bootstrap = new BroadcastBootstrap({ network, localLinks: 'always' }),
+): PageSession {
   bootstrap.iceServers = () => new Promise(ignore);
   return new PageSession({
     network,
@@ -35,6 +39,20 @@ describe('Session', () => {
       expect(succ.peer).to.equal(first.driver!.peer.ring.state.self.peer);
     } finally {
       await Promise.all([first.end(), second.end()]);
+    }
+  });
+
+  it('founds no empty network during an outage, if the store that had the majority is gone', async () => {
+    const network = `session-${crypto.randomUUID()}`;
+    const bootstrap = new BroadcastBootstrap({ network, localLinks: 'always' });
+    const outage = new TabringError('signaling-unreachable', 'the server is down');
+    bootstrap.introduce = () => Promise.resolve({ role: 'founder', outage });
+
+    const session = sessionOf(network, bootstrap);
+    try {
+      await expectCode(session.start(AbortSignal.timeout(10_000)), 'signaling-unreachable');
+    } finally {
+      await session.end();
     }
   });
 });

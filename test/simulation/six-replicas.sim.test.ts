@@ -2,6 +2,7 @@
 // `npm run sim -- LAYER --seed 101 --count 25`.
 import { expect } from 'chai';
 import { runStorm as transactions } from '../core/transaction/storm.ts';
+import { runStorm as outage } from '../runtime/outage/storm.ts';
 import { runLife } from '../runtime/vault/group-life/life.ts';
 import { runMishaps } from '../runtime/vault/mishaps.ts';
 import { runStorm as vault } from '../runtime/vault/storm.ts';
@@ -36,6 +37,7 @@ const STORMS: Record<string, (seed: number) => Report | Promise<Report>> = {
   month: runMonth,
   meetings: runMeetings,
   merges,
+  outage,
   vault,
   mishaps: runMishaps,
   life: seed => runLife(seed, { visitCount: 16 }),

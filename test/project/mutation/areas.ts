@@ -33,6 +33,7 @@ import type { Area } from './mutant.ts';
 import { objectsArea } from './objects.ts';
 import { observersArea } from './observers.ts';
 import { dependenciesArea, offlineArea } from './offline.ts';
+import { outageArea } from './outage.ts';
 import { phonesArea } from './phones.ts';
 import { queuesArea } from './queues.ts';
 import { readsArea } from './reads.ts';
@@ -94,6 +95,7 @@ export const AREAS: readonly Area[] = [
   alwaysOnArea,
   phonesArea,
   backoffArea,
+  outageArea,
   vaultArea,
   vaultForksArea,
   vaultStoreArea,

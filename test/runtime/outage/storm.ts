@@ -5,6 +5,7 @@ import { TabringError, type JoinOptions, type Tabring } from '../../../src/index
 import type { ListOp, ListTransaction } from '../../../src/simulation/checkers/list-history.ts';
 import { checkSerializability } from '../../../src/simulation/checkers/serializability.ts';
 import { Simulation, type Random } from '../../../src/simulation/index.ts';
+import { degreeOf } from '../../support/degree.ts';
 import type { StormReport } from '../../support/storm.ts';
 
 const KEYS = ['a', 'b', 'c'];
@@ -50,7 +51,14 @@ class OutageStorm {
 
   constructor(seed: number) {
     const network = { latency: { type: 'uniform', minMs: 5, maxMs: 60 } } as const;
-    this.sim = new Simulation({ seed, network, slotCount: 4, hasCodec: false, epochMs: 1.8e12 });
+    this.sim = new Simulation({
+      seed,
+      network,
+      degree: degreeOf(seed),
+      slotCount: 4,
+      hasCodec: false,
+      epochMs: 1.8e12,
+    });
     this.#random = this.sim.random.fork();
     this.#tabs = GROUPS[(seed - 1) % GROUPS.length]!;
   }

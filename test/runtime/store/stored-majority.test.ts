@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { recordsOf } from '../../../src/core/replication/views/slot-records.ts';
-import { firstView } from '../../../src/core/replication/views/view.ts';
-import { hasMajority } from '../../../src/runtime/store/stored-majority.ts';
+import { firstView, replaceOwner, type View } from '../../../src/core/replication/views/view.ts';
+import { hasMajority, haveMajority } from '../../../src/runtime/store/stored-majority.ts';
 import { createPeerId } from '../../../src/runtime/store/store-name.ts';
 
 const founder: PeerId = createPeerId();
@@ -45,4 +45,32 @@ describe('hasMajority', () => {
       );
     });
   }
+});
+
+describe('haveMajority', () => {
+  /** A store that holds these cells of both slots. */
+  function storeOf(
+    replicas: number[],
+    { knows = view, foundedAtMs = 1 }: { knows?: View; foundedAtMs?: number } = {},
+  ) {
+    const cells = replicas.map(replica => ({ replica, state: 'holding' as const }));
+    const value = { position: 0, terms: { ...terms, foundedAtMs } };
+    const slots = recordsOf([0, 1].map(slot => ({ ...rest, slot, view: knows, cells })));
+    return { records: [{ table: 'meta', key: 'place', value } as const, ...slots] };
+  }
+
+  it('adds up the tabs of a browser, of which the first may be empty', () => {
+    expect(haveMajority([{ records: [] }, storeOf([0]), storeOf([1, 2])])).to.equal(true);
+    expect(haveMajority([storeOf([0, 1]), storeOf([1])])).to.equal(false);
+  });
+
+  it('does not count the cell of a closed tab that has got another owner', () => {
+    const later = { ...view, ...replaceOwner(view, [2], createPeerId()), epoch: 2 };
+    expect(haveMajority([storeOf([0, 1], { knows: later }), storeOf([2])])).to.equal(false);
+    expect(haveMajority([storeOf([0, 1], { knows: later }), storeOf([3])])).to.equal(true);
+  });
+
+  it('does not count another network of the same name', () => {
+    expect(haveMajority([storeOf([0, 1]), storeOf([2], { foundedAtMs: 2 })])).to.equal(false);
+  });
 });
