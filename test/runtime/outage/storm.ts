@@ -212,8 +212,9 @@ class OutageStorm {
 
     const code = await call(begun.ops).then(() => null, expected);
     const outcome = code === null ? 'committed' : 'aborted';
-    if (code !== 'outcome-unknown')
+    if (code !== 'outcome-unknown') {
       this.history[at] = { ...begun, returnedMs: this.sim.nowMs, outcome };
+    }
 
     this.#count(code ?? 'committed');
     if (code === null && this.#openedInOutage.has(ring)) this.#count('committedAlone');

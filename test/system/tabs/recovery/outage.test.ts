@@ -136,7 +136,7 @@ describe('an outage of the signaling server behind a proxy', () => {
       await ann.page.reload();
       await join();
       const cause = await ann.waitFor(() => window.ring?.snapshot().vault?.cause);
-      assert.match(String(cause), /cannot be reached/);
+      assert.match(cause, /cannot be reached/);
 
       await lab.startSignaling();
       await ann.waitFor(() => window.ring?.snapshot().vault?.status === 'running');
