@@ -61,6 +61,16 @@ export abstract class RingData extends EventTarget {
    *   writes inside the function of another; `conflict` and
    *   `no-majority` (nothing was written); `outcome-unknown`: ask `outcome` later; `store-full`, `store-failed`,
    *   `timeout`, `aborted`, `left`; and any error that the function throws (nothing was written).
+   *
+   * @example
+   * ```ts
+   * // Two tabs that run this at the same moment get different numbers.
+   * const ticket = await ring.transaction(async tx => {
+   *   const next = ((await tx.get<number>('last ticket')) ?? 0) + 1;
+   *   tx.put('last ticket', next);
+   *   return next;
+   * });
+   * ```
    */
   async transaction<T>(
     work: (transaction: Transaction) => Promise<T> | T,
@@ -148,6 +158,11 @@ export abstract class RingData extends EventTarget {
    * @throws TabringError `invalid-argument`, `no-majority` and `conflict` (nothing was written),
    *   `outcome-unknown` (it may still take effect), `store-full` (it takes effect once there is space), `store-failed`, `timeout`,
    *   `aborted`, `left`.
+   *
+   * @example
+   * ```ts
+   * await ring.put('settings', { currency: 'EUR' });
+   * ```
    */
   put<T>(key: string, value: T & Storable<T>, options?: CallOptions): Promise<void>;
   put(key: string, value: Value, options?: CallOptions): Promise<void>;
@@ -162,6 +177,11 @@ export abstract class RingData extends EventTarget {
    * type of the result, which is not checked.
    *
    * @throws TabringError `invalid-argument`, `no-majority`, `timeout`, `aborted`, `left`.
+   *
+   * @example
+   * ```ts
+   * const settings = await ring.get<{ currency: string }>('settings');
+   * ```
    */
   get<T = Value>(key: string, options?: GetOptions): Promise<NoInfer<T> | undefined>;
   get(key: string, options?: GetOptions): Promise<Value | undefined>;
@@ -219,6 +239,11 @@ export abstract class RingData extends EventTarget {
    * can have been missed. With `localFirst` it begins with this tab's own copy.
    *
    * Throws TabringError `invalid-argument`; `busy` when this peer observes 1,024 keys; `left`.
+   *
+   * @example
+   * ```ts
+   * const stop = ring.observe<string>('title', title => (document.title = title ?? 'Untitled'));
+   * ```
    */
   observe<T = Value>(key: string, observer: Observer<T>, options?: ObserveOptions): () => void;
   /**

@@ -11,10 +11,16 @@ import { useSnapshot } from './use-snapshot.ts';
 
 /**
  * The result of a live function; renders again when it changes. It begins anew when the ring or a dependency changes, so
- * list the props and state that the function uses. Pass null while there is no ring or client:
+ * list the props and state that the function uses. Pass null while there is no ring or client.
  *
+ * @example
  * ```tsx
- * const { value, isLoading, error } = useLive(ring, tx => shifts.in(tx).where({ day }).all(), [day]);
+ * import { useLive } from 'tabring/react';
+ *
+ * function TaskCount({ owner }: { owner: string }) {
+ *   const { value } = useLive(ring, tx => tasks.in(tx).where({ owner }).count(), [owner]);
+ *   return <p>{value}</p>;
+ * }
  * ```
  */
 export function useLive<Value>(

@@ -10,6 +10,17 @@ export type { RingState };
  * share one ring; other options give another ring. Callbacks, `label` and `signal` are not compared, and a `store` object is
  * compared by identity. If the component creates a new `store` on every render, the first one is used. Pass null while the
  * options are not known.
+ *
+ * @example
+ * ```tsx
+ * import { useRing } from 'tabring/react';
+ *
+ * function App() {
+ *   const { ring, error } = useRing({ network: 'my-app', signaling: '/signaling' });
+ *   if (error) return <p>{error.message}</p>;
+ *   return <p>{ring ? 'Ready' : 'Joining…'}</p>;
+ * }
+ * ```
  */
 export function useRing(given: JoinOptions | null | undefined): RingState {
   const store = useStableStore(given?.store, given ? keyOf({ ...given, store: undefined }) : '');

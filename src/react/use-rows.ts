@@ -12,10 +12,16 @@ import { useSnapshot } from './use-snapshot.ts';
 
 /**
  * The first rows of a query; renders again when they change. The query may be created on each render. Pass null
- * while there is no ring:
+ * while there is no ring.
  *
+ * @example
  * ```tsx
- * const { rows, isLoading, error } = useRows(tasks.where({ owner }).orderBy('due'), { size: 20 });
+ * import { useRows } from 'tabring/react';
+ *
+ * function Tasks({ owner }: { owner: string }) {
+ *   const { rows } = useRows(tasks.where({ owner }).orderBy('title'), { size: 20 });
+ *   return rows.map(task => <p key={task.id}>{task.title}</p>);
+ * }
  * ```
  */
 export function useRows<Row>(query: Query<Row> | null, options: RowsOptions = {}): RowsState<Row> {

@@ -4,7 +4,7 @@ import { checkCall, giveUpAfter } from '../calls/give-up.ts';
 import type { CallOptions } from '../options.ts';
 import type { RingParts } from '../ring-parts.ts';
 
-/** See `Tabring.removeVault` and `Tabring.deleteVault`. */
+/** See `Tabring.detachVault` and `Tabring.deleteVault`. */
 export async function endVault(
   { supervisor, environment }: RingParts,
   how: 'remove' | 'delete',

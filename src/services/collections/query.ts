@@ -52,7 +52,15 @@ export class Query<Row> extends Handle {
     return isOneCollection && isSameValue(plain(this.#options), plain(other.#options));
   }
 
-  /** Returns a query that sorts by these fields: ascending, or descending with `reverse` or `'desc'`. */
+  /**
+   * Returns a query that sorts by these fields: ascending, or descending with `reverse` or `'desc'`.
+   *
+   * @example
+   * ```ts
+   * // The index ['owner', 'title'] has the field of the condition, and then the field to sort by.
+   * const sorted = await tasks.where({ owner: 'ann' }).orderBy('title', 'desc').all();
+   * ```
+   */
   orderBy(
     fields: IndexField<Row> | readonly IndexField<Row>[],
     options: { readonly reverse?: boolean } | 'asc' | 'desc' = {},
@@ -64,6 +72,12 @@ export class Query<Row> extends Handle {
   /**
    * Reads one page of rows. Paging returns each row that keeps its position exactly once, even while other rows are
    * inserted or deleted.
+   *
+   * @example
+   * ```ts
+   * const first = await tasks.where({}).page({ size: 20 });
+   * const second = await tasks.where({}).page({ size: 20, after: first.end });
+   * ```
    */
   async page(options: PageOptions = {}): Promise<Page<Row>> {
     reportIfInside(this.#ports.context, options);
@@ -81,13 +95,27 @@ export class Query<Row> extends Handle {
     return (await this.#find({ size }, options)).rows[0] as Row | undefined;
   }
 
-  /** Reads all matching rows. */
+  /**
+   * Reads all matching rows.
+   *
+   * @example
+   * ```ts
+   * for (const task of await tasks.where({}).all()) console.log(task.title);
+   * ```
+   */
   async all(options: ReadOptions = {}): Promise<Row[]> {
     reportIfInside(this.#ports.context, options);
     return (await this.#find({ size: Infinity }, options)).rows as Row[];
   }
 
-  /** Counts the matching rows by reading their index entries. */
+  /**
+   * Counts the matching rows by reading their index entries.
+   *
+   * @example
+   * ```ts
+   * const count = await tasks.where({ owner: 'ann' }).count();
+   * ```
+   */
   async count(options: ReadOptions = {}): Promise<number> {
     reportIfInside(this.#ports.context, options);
     if (options.optimistic) return (await this.#find({ size: Infinity }, options)).rows.length;
@@ -109,6 +137,12 @@ export class Query<Row> extends Handle {
   /**
    * Calls back with the first rows, and again when they change. Changes in quick succession may be reported together.
    * Returns an unsubscribe function.
+   *
+   * @example
+   * ```ts
+   * // Without `size`, the observer gets only the first 50 rows.
+   * const stop = tasks.where({ owner: 'ann' }).observe(rows => console.table(rows), { size: 200 });
+   * ```
    */
   observe(
     observer: (rows: readonly Row[], details: RowsDetails) => void,

@@ -23,7 +23,7 @@ export const vaultCopyArea: Area = {
       'leaver-ignores-a-moving-copy': {
         source: `this.#copies.sentMs, this.movedMs)`,
         replacement: `this.#copies.sentMs)`,
-        why: 'On a slow line, `leave` and `removeVault` give up during the first portion.',
+        why: 'On a slow line, `leave` and `detachVault` give up during the first portion.',
       },
     },
   }),

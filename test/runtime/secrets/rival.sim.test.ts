@@ -74,7 +74,7 @@ describe('a rival', () => {
 
           expect(await codeOf(back.continueWithout({ forGood: true }))).to.equal('vault-unusable');
           expect(await codeOf(change(back))).to.equal('vault-unusable');
-          expect(await codeOf(back.removeVault())).to.equal('vault-unusable');
+          expect(await codeOf(back.detachVault())).to.equal('vault-unusable');
           expect(await codeOf(back.deleteVault())).to.equal('vault-refused');
           await back.continueWithout();
           expect(await collection(back, 'shelves').where({}).all()).to.deep.equal([{ id: 'top' }]);

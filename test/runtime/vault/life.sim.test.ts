@@ -57,7 +57,7 @@ describe('a vault', () => {
           await home.open({ role: 'member' }),
         ];
         await bob.put('new', 3);
-        await bob.removeVault();
+        await bob.detachVault();
         expect(home.sim.vault.log.records).to.have.length(1);
         const later = await home.open();
         home.sim.stopSignaling();
@@ -80,7 +80,7 @@ describe('a vault', () => {
       inHome(async home => {
         await home.night(await home.open());
         const visitor = await home.open(options);
-        expect(await codeOf(visitor.removeVault())).to.equal('unreachable');
+        expect(await codeOf(visitor.detachVault())).to.equal('unreachable');
         await visitor.put('k', 1);
         await home.night(visitor);
         expect(await home.readAlone('k')).to.eql([1]);
@@ -127,7 +127,7 @@ describe('a vault', () => {
   );
 
   it(
-    'is removed by a member that has just joined',
+    'is detached by a member that has just joined, also under the former name of the call',
     inHome(async home => {
       await home.night(await home.open());
       await (await home.open({ role: 'member' })).removeVault();

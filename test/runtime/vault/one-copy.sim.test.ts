@@ -245,7 +245,7 @@ describe("a browser's copy of a vault", () => {
       const { ann, bob } = await annAndBob(home);
       const phone = await home.sim.join(HOME, { isLasting: false });
       await home.sim.sleep(5_000);
-      await ann.removeVault();
+      await ann.detachVault();
       await home.sim.sleep(60_000);
       for (const ring of [ann, bob, phone]) {
         expect(storedBy(home, ring)).not.to.eql([]);
@@ -267,7 +267,7 @@ describe('a line of 64 kbit/s', () => {
           await ann.put(`large ${i}`, noise(home, 100_000), { timeoutMs: 600_000 });
         }
         const startMs = home.sim.nowMs;
-        await ann.removeVault();
+        await ann.detachVault();
         expect(home.sim.nowMs - startMs).to.be.above(65_000);
         const bob = await home.open(MEMBER);
         await ann.leave();

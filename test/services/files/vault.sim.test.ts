@@ -326,14 +326,14 @@ describe('files in a vault', () => {
     inHome(async home => {
       const { id } = await leavePhoto(home);
       const bob = await home.open({ role: 'member' });
-      expect(await codeOf(bob.removeVault())).to.equal('unreachable');
+      expect(await codeOf(bob.detachVault())).to.equal('unreachable');
       const small = await openFiles(bob, { space: 0 });
       await home.sim.sleep(5_000);
-      expect(await codeOf(bob.removeVault())).to.equal('unreachable');
+      expect(await codeOf(bob.detachVault())).to.equal('unreachable');
       await small.close();
 
       const files = await openFiles(bob);
-      await bob.removeVault();
+      await bob.detachVault();
       expect(blobsOf(home).size).to.equal(0);
       expect(isSame(await bytesOf(files.read(id)), PHOTO)).to.equal(true);
     }),
@@ -357,11 +357,11 @@ describe('files in a vault', () => {
       const bob = await home.open({ role: 'member' }, former);
       expect(bob.snapshot().vault).to.include({ status: 'starting', runner: null });
 
-      const code = await codeOf(bob.removeVault());
+      const code = await codeOf(bob.detachVault());
       expect([code, blobsOf(home).size]).to.eql(['unreachable', BLOB_COUNT]);
 
       const files = await openFiles(bob);
-      await bob.removeVault();
+      await bob.detachVault();
       expect(isSame(await bytesOf(files.read(id)), PHOTO)).to.equal(true);
     }),
   );

@@ -183,7 +183,7 @@ describe('a vault', () => {
       await Promise.all([beside.close(), upgraded.close()]);
       assert.deepEqual(await family.readAlone('old', 'beside'), [1, 2]);
       const last = await family.open(device);
-      await run(last, `ring.put('new', 3).then(() => ring.removeVault())`);
+      await run(last, `ring.put('new', 3).then(() => ring.detachVault())`);
       await last.close();
       assert.deepEqual(
         family.files().filter(file => file.endsWith('.log')),

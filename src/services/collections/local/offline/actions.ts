@@ -58,6 +58,20 @@ const firstRuns = new WeakMap<ActionCall, Promise<FirstRun>>();
 /**
  * Defines named actions. A call shows its effect on offline collections at once, is saved in the outbox, and runs in
  * a transaction when there is a majority. Define actions when the page starts, so that it sends those of earlier visits.
+ *
+ * @example
+ * ```ts
+ * import { actions } from 'tabring/collections';
+ *
+ * const board = actions(ring, 'board', {
+ *   async finish(tx, { id }: { id: string }) {
+ *     const task = await tasks.in(tx).get(id);
+ *     if (task?.done) throw new Error('this task is already done');
+ *     await tasks.in(tx).update(id, { done: true });
+ *   },
+ * });
+ * await board.finish({ id: 'rent' }).saved; // It is in the outbox, and may still be rejected.
+ * ```
  */
 export function actions<
   // oxlint-disable-next-line typescript/no-explicit-any -- Unannotated arguments are usable only as `any`.
