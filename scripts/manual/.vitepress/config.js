@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { AUDIENCES, FOR_LAYERS } from '../audiences.js';
 
 const PAGES = new URL('../pages/', import.meta.url);
 const read = page => readFileSync(new URL(page, PAGES), 'utf8');
@@ -25,11 +26,15 @@ function sidebar() {
     .find(({ text }) => text === 'Start')
     ?.items.unshift({ text: 'Overview', link: '/overview.md' });
   const listed = new Set(groups.flatMap(({ items }) => items.map(({ link }) => link)));
-  const reference = pagesIn('api/').toSorted((a, b) => a.text.localeCompare(b.text));
+  const reference = AUDIENCES.map(({ title, entries }) => ({
+    text: `API: ${title.toLowerCase()}`,
+    items: entries.map(name => ({ text: name, link: `/api/${name.replaceAll('/', '.')}.md` })),
+  }));
   return [
     ...groups,
     { text: 'More', items: pagesIn('').filter(({ link }) => !listed.has(link)) },
-    { text: 'API reference', items: reference },
+    ...reference,
+    { text: 'API: for layers', items: [{ text: 'tabring', link: `/api/${FOR_LAYERS.page}.md` }] },
   ].filter(({ items }) => items.length > 0);
 }
 

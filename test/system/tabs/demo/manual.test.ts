@@ -29,7 +29,36 @@ describe('the documentation site', { skip }, () => {
     const { exports } = JSON.parse(read('../package.json')) as { exports: object };
     const entries = Object.keys(exports).filter(name => name !== './package.json');
     const pages = entries.map(name => `tabring${name.slice(1).replaceAll('/', '.')}.html`);
-    assert.deepEqual(readdirSync(join(SITE, 'api')).sort(), ['index.html', ...pages].sort());
+    const expected = ['index.html', 'for-layers.html', ...pages];
+    assert.deepEqual(readdirSync(join(SITE, 'api')).sort(), expected.sort());
+  });
+
+  it('says on the page of each entry whether it is main, advanced or for tools', () => {
+    const marksOf = (name: string): string[] =>
+      valuesOf(
+        read(`manual/api/${name}`),
+        /<strong>(Main entry|Advanced entry|Entry for tools)\./g,
+      );
+    const entries = readdirSync(join(SITE, 'api')).filter(name => name.startsWith('tabring'));
+
+    assert.deepEqual(
+      entries.filter(name => marksOf(name).length !== 1),
+      [],
+    );
+    assert.deepEqual(marksOf('tabring.collections.html'), ['Main entry']);
+    assert.deepEqual(marksOf('tabring.queues.html'), ['Advanced entry']);
+    assert.deepEqual(marksOf('tabring.testing.html'), ['Entry for tools']);
+  });
+
+  it('describes what only layers use on a page of its own', () => {
+    const pagesWith = (id: string): string[] =>
+      ['tabring', 'for-layers'].filter(name =>
+        read(`manual/api/${name}.html`).includes(` id="${id}"`),
+      );
+
+    assert.deepEqual(pagesWith('enableoffline'), ['for-layers']);
+    assert.deepEqual(pagesWith('interceptor'), ['for-layers']);
+    assert.deepEqual(pagesWith('detachvault'), ['tabring']);
   });
 
   it('has no broken link', () => {

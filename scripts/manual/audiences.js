@@ -1,0 +1,111 @@
+// Says for whom each part of the API is. The reference is ordered by it.
+
+/** The entry points by their audience, in the order in which the reference lists them. */
+export const AUDIENCES = [
+  {
+    title: 'Main',
+    note: '**Main entry.** Most applications need only the main entries, and of these only the calls of [The API at a glance](/start/api.md).',
+    entries: [
+      'tabring',
+      'tabring/collections',
+      'tabring/collections/elements/ring-outbox',
+      'tabring/elements',
+      'tabring/elements/status',
+      'tabring/react',
+      'tabring/vue',
+    ],
+  },
+  {
+    title: 'Advanced',
+    note: '**Advanced entry.** Import it when you need its feature. [The API at a glance](/start/api.md#which-entry-to-import) names its guide.',
+    entries: [
+      'tabring/backup',
+      'tabring/cache',
+      'tabring/client',
+      'tabring/client/elements',
+      'tabring/collections/elements',
+      'tabring/collections/elements/ring-history',
+      'tabring/collections/history',
+      'tabring/drive',
+      'tabring/drive/elements',
+      'tabring/files',
+      'tabring/files/worker',
+      'tabring/gateway',
+      'tabring/grants',
+      'tabring/management',
+      'tabring/objects',
+      'tabring/queues',
+      'tabring/sites',
+      'tabring/sites/elements',
+      'tabring/snapshots',
+      'tabring/streams',
+      'tabring/streams/elements',
+      'tabring/time',
+      'tabring/yjs',
+    ],
+  },
+  {
+    title: 'For tools',
+    note: '**Entry for tools.** It is for tests, simulations and inspection. The page that your users open does not need it.',
+    entries: [
+      'tabring/collections/elements/ring-data',
+      'tabring/elements/simulation',
+      'tabring/management/elements',
+      'tabring/simulation',
+      'tabring/testing',
+      'tabring/testing/page',
+      'tabring/testing/playwright',
+      'tabring/testing/simulation',
+    ],
+  },
+];
+
+/**
+ * What the entry `tabring` has only for layers, which are libraries built on a ring. The reference describes it on a
+ * page of its own.
+ */
+export const FOR_LAYERS = {
+  page: 'for-layers',
+  note: 'These exports of `tabring`, and these members of its types, are for libraries that are built on a ring. Applications do not need them. [Hooks for layers](/internals/hooks.md) is their guide.',
+  exports: [
+    'Budget',
+    'Commit',
+    'Environment',
+    'InterceptedMessage',
+    'InterceptedRequest',
+    'Interceptor',
+    'KeyVersion',
+    'LinkMetrics',
+    'Metrics',
+    'Next',
+    'PeerChange',
+    'PeerListener',
+    'PeerState',
+    'QueueLoad',
+    'SenderMetrics',
+    'SlotMetrics',
+    'TrafficMetrics',
+    'VaultFiles',
+    'Versioned',
+    'WatchPeerOptions',
+  ],
+  members: {
+    Tabring: [
+      'commit',
+      'contactOptions',
+      'enableOffline',
+      'getVersioned',
+      'hasSecret',
+      'intercept',
+      'isInTransaction',
+      'isOfflineEnabled',
+      'limit',
+      'metrics',
+      'relocate',
+      'storagePrefix',
+      'vaultFiles',
+      'watchPeer',
+    ],
+    Transaction: ['assume'],
+  },
+};
