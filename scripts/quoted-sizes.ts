@@ -23,6 +23,8 @@ const inRow = (entry: string, label: string): Quote => ({
 export const QUOTES: readonly Quote[] = [
   { page: 'README.md', entry: 'joined', pattern: /\d+(?= kB\*\* of the library)/ },
   { page: 'README.md', entry: 'joinedSignaling', pattern: /\d+(?= kB\*\* with signaling)/ },
+  { page: 'README.md', entry: 'tutorial', pattern: /\d+(?= kB\*\* of JavaScript)/ },
+  inRow('tutorial', "all scripts of the tutorial's page, on a new device"),
   inRow('joined', 'code fetched when `join` resolves'),
   inRow('joined', 'fetched when `join` resolves'),
   inRow('joinedSignaling', 'fetched when `join` resolves, with `signaling`'),

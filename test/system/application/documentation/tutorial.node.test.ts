@@ -1,11 +1,15 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { build } from 'vite';
+import type { Size } from '../../../../scripts/build/sizes.ts';
+import { untilTrue } from '../../../../scripts/lab/processes.ts';
+import { SIZES_FILE } from '../../../../scripts/quoted-sizes.ts';
 import { Deferred } from '../../../../src/runtime/wait.ts';
 import { SignalingProcess } from '../../../../src/testing/signaling-process.ts';
-import { blocksOf } from '../../../project/documentation/pages.ts';
+import { blocksOf, read } from '../../../project/documentation/pages.ts';
 import { DIST } from '../../../support/runner/package.ts';
 import { blockOf, replaced } from '../../servers/documented.ts';
 import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../../tabs/harness.ts';
@@ -79,12 +83,51 @@ function whatIsLoaded(): { tags: string[]; codeBytes: number } {
   };
 }
 
-/** Runs the one command of step 6 in the project. Only the port and the wait for former members differ. */
-function deploy(port: number): Promise<SignalingProcess> {
-  const flags = blockOf(TUTORIAL, 'npx tabring-signaling --site').trim().split(' ').slice(2);
-  const command = [join(project, 'node_modules/tabring/dist/tabring-signaling.js')];
-  const args = [...flags, ...NO_GRACE.signaling];
-  return SignalingProcess.start({ command, args, cwd: project, host: '127.0.0.1', port });
+/** The build bundles the tutorial's page with other settings than the tutorial's own Vite, so the sizes differ a little. */
+const SIZE_TOLERANCE = 0.03;
+
+/** Asserts that the tab fetches as much code as the build has recorded, which is the size that the README quotes. */
+async function assertFetchesQuotedSize(tab: Tab): Promise<void> {
+  const { tutorial } = JSON.parse(readFileSync(SIZES_FILE, 'utf8')) as { tutorial: Size };
+  const scripts = () =>
+    (performance.getEntriesByType('resource') as PerformanceResourceTiming[])
+      .filter(({ name }) => name.endsWith('.js'))
+      .map(({ name, decodedBodySize }) => ({ name, bytes: decodedBodySize }));
+  const fetchedBytes = async (): Promise<number> =>
+    (await tab.evaluate(scripts)).reduce((sum, { bytes }) => sum + bytes, 0);
+
+  // Some scripts load in the background, after the first rows.
+  const least = tutorial.minified * (1 - SIZE_TOLERANCE);
+  const fetched = await untilTrue(fetchedBytes, bytes => bytes >= least, 30_000);
+
+  assert.ok(
+    Math.abs(fetched / tutorial.minified - 1) <= SIZE_TOLERANCE,
+    `The page fetched ${fetched} bytes, and scripts/build/downloads.ts counts ${tutorial.minified}: ` +
+      JSON.stringify(await tab.evaluate(scripts)),
+  );
+}
+
+const SERVER = join(project, 'node_modules/tabring/dist/tabring-signaling.js');
+
+/** The arguments of the tutorial's first server command that begins with this text. The project stands for the deployed machine. */
+function serverArguments(beginning: string): string[] {
+  const text = read(TUTORIAL);
+  const start = text.indexOf(`tabring-signaling ${beginning}`);
+  assert.ok(start >= 0, `the tutorial has no command with ${beginning}`);
+
+  const [command = ''] = text.slice(start).split(/[`\n]/, 1);
+  return command
+    .replace('/opt/shopping', '.')
+    .replace('/var/lib/shopping', './vaults')
+    .replace('/var/backups/shopping', './backup')
+    .split(' ')
+    .slice(1);
+}
+
+/** Starts a server as the tutorial does. Only the port and the wait for former members differ. */
+function startServer(beginning: string, port = 0): Promise<SignalingProcess> {
+  const args = [...serverArguments(beginning), ...NO_GRACE.signaling];
+  return SignalingProcess.start({ command: [SERVER], args, cwd: project, host: '127.0.0.1', port });
 }
 
 describe('the tutorial', () => {
@@ -96,8 +139,8 @@ describe('the tutorial', () => {
   });
   after(() => lab.close());
 
-  function write(name: string, text: string): void {
-    const { origin } = new URL(lab.signaling.url);
+  function write(name: string, text: string, signalingUrl = lab.signaling.url): void {
+    const { origin } = new URL(signalingUrl);
     writeFileSync(join(project, name), text.replace('http://127.0.0.1:9000', origin));
   }
 
@@ -141,6 +184,33 @@ describe('the tutorial', () => {
     }
   });
 
+  it('carries a list to a second browser through a link and a vault', async t => {
+    const server = await startServer('--vaults');
+    t.after(() => server.stop());
+    write('vite.config.mjs', proxy, server.url);
+    write('index.html', vaultHtml);
+    write('main.js', vaultMain);
+    write('list.js', list);
+
+    await withVite(async url => {
+      const first = await openElsewhere(url);
+      await press(first, 'New list');
+      await add(first, 'tea');
+      await shows(first, 'tea');
+      await first.waitFor(() => dispatchEvent(new Event('beforeunload', { cancelable: true })), {
+        what: 'the write is committed, so the page may close',
+      });
+      const link = first.page.url();
+      await first.close();
+
+      const second = await openElsewhere(link);
+      await shows(second, 'tea');
+      await add(second, 'jam');
+      await shows(second, 'jam,tea');
+      await second.close();
+    });
+  });
+
   it('is deployed by one command, for people who are never online together', async t => {
     assert.equal(caddyfile, blockOf('docs/operate/deployment.md', 'reverse_proxy')); // recipes.node.test.ts runs it.
     write('vite.config.mjs', proxy);
@@ -148,7 +218,7 @@ describe('the tutorial', () => {
     write('main.js', vaultMain);
     write('list.js', offlineList);
     await build({ root: project, logLevel: 'error' });
-    let server = await deploy(0);
+    let server = await startServer('--site dist');
     t.after(() => server.stop());
 
     const annsDevice = await browser.newContext();
@@ -167,13 +237,14 @@ describe('the tutorial', () => {
     });
     await ann.close();
 
-    server = await deploy(server.port);
+    server = await startServer('--site /opt/shopping/dist', server.port); // The command of the systemd unit.
     const bob = await openElsewhere(link);
     await shows(bob, 'tea');
     await buy(bob, 'tea', 'Bob');
     await add(bob, 'jam');
     await shows(bob, 'jam,tea (Bob)');
     await outboxSays(bob, 'All changes saved');
+    await assertFetchesQuotedSize(bob);
     await bob.close();
 
     const annAgain = await browser.openTab(link, annsDevice);
@@ -198,6 +269,9 @@ describe('the tutorial', () => {
     await annAgain.page.getByRole('button', { name: 'Remove' }).first().click();
     await shows(cyd, 'oil,tea (Bob)');
     await Promise.all([cyd.close(), annAgain.close()]);
+
+    execFileSync(process.execPath, [SERVER, ...serverArguments('copy-vaults')], { cwd: project });
+    assert.notDeepEqual(readdirSync(join(project, 'backup')), []);
   });
 
   it('admits one person by invitation, and restores the list and the person from a backup', () => {
