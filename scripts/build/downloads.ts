@@ -19,6 +19,7 @@ const TUTORIAL = [
   'tunnel-socket',
   'engine',
   'ring-backend',
+  'upkeep',
   'conflict-list',
 ];
 
