@@ -184,3 +184,31 @@ test('two people work on the same entries, one of them offline', async ({ net })
     await sees(bob, '1 not saved');
   });
 });
+
+test('a pasted link opens a group, and forgetting it reaches the other tab', async ({ net }) => {
+  const ann = await open(await net.person({ name: 'Ann' }), '/');
+  await ann.getByLabel('Name').fill('Faro');
+  await ann.getByLabel('People').fill('Ann, Bob');
+  await press(ann, 'Create group');
+  await addExpense(ann, { title: 'Dentist', amount: '80', tags: '' });
+  await sees(ann, 'All changes saved');
+
+  const bobsPhone = await net.person({ name: 'Bob' });
+  const bob = await open(bobsPhone, '/');
+  await bob.getByLabel('Paste it here').fill('Faro');
+  await press(bob, 'Open the group');
+  await sees(bob, 'This is not the link of a group.');
+  await bob.getByLabel('Paste it here').fill(` ${ann.url()} `);
+  await press(bob, 'Open the group');
+  await sees(bob, 'Dentist');
+
+  const otherTab = await open(bobsPhone, ann.url());
+  await sees(otherTab, 'Dentist');
+  await follow(bob, 'Share');
+  await press(bob, 'Forget this group');
+  await expect(bob.getByRole('heading', { name: 'New group' })).toBeVisible();
+  await sees(otherTab, 'This group was removed from this device.');
+  await expect(otherTab.getByText('Dentist')).toBeHidden();
+  const secret = ann.url().split('#/')[1];
+  expect(await bob.evaluate(() => JSON.stringify(localStorage))).not.toContain(secret);
+});

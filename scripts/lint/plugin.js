@@ -69,10 +69,34 @@ const parseAbortsEarly = {
   }),
 };
 
+/** Whether the node is an argument of a call of this function, or of this constructor. */
+const isPassedTo = (node, name) =>
+  node.parent.callee?.name === name && node.parent.arguments.includes(node);
+
+/**
+ * A failed `import()` rejects with a `TypeError` without a code, so each one goes through `imported` of
+ * `src/runtime/part.ts`. It may first select exports with `then`. `new Part` and `onDemand` call `imported` themselves.
+ */
+const noBareImport = {
+  create: context => ({
+    ImportExpression(node) {
+      const { parent } = node;
+      const isSelected = parent.type === 'MemberExpression' && parent.property.name === 'then';
+      if (isPassedTo(isSelected ? parent.parent : node, 'imported')) return;
+
+      const isLoader = parent.type === 'ArrowFunctionExpression';
+      if (isLoader && (isPassedTo(parent, 'Part') || isPassedTo(parent, 'onDemand'))) return;
+
+      context.report({ node, message: 'Pass this import to `imported`.' });
+    },
+  }),
+};
+
 export default {
   meta: { name: 'tabring' },
   rules: {
     'parse-aborts-early': parseAbortsEarly,
+    'no-bare-import': noBareImport,
     'no-packed-values': noPackedValues,
     'no-logical-statements': noLogicalStatements,
   },

@@ -3,6 +3,7 @@ import { property } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
 import { controls, customElement, RingController, theme } from '../elements/index.ts';
 import { BaseElement } from '../elements/shared/base-element.ts';
+import { renderLogout } from '../elements/shared/render-logout.ts';
 import type { Tabring } from '../index.ts';
 import { isRetryable, messageOf } from '../kit/errors.ts';
 import { openedNames } from '../services/collections/support/opened-collections.ts';
@@ -110,6 +111,7 @@ export class RingData extends BaseElement {
   }
 
   protected override render(): TemplateResult {
+    if (this.#rings.isForgotten) return renderLogout();
     const ring = this.#followed;
     if (!ring) return html`<p class="muted">Not on a ring yet.</p>`;
     const { page, result, found } = this.#view;

@@ -4,7 +4,7 @@ import { retryReasonOf } from '../core/kernel/retry.ts';
 export { ProblemEvent } from '../api/problem-event.ts';
 export { CodedError, isFinal, messageOf, TabringError } from '../core/kernel/errors.ts';
 export { isRetryable, retryReasonOf } from '../core/kernel/retry.ts';
-export { throwImportFailure } from '../runtime/part.ts';
+export { imported } from '../runtime/part.ts';
 
 /** After these errors of the ring, a transaction has written nothing. */
 const UNWRITTEN = new Set(['busy', 'conflict', 'invalid-argument', 'no-majority', 'timeout']);

@@ -1,16 +1,29 @@
 import { checkLabel } from '../api/lifecycle/roles.ts';
 import { partsOfRings } from '../api/tabring.ts';
-import { Tabring, type JoinOptions, type TabringError } from '../index.ts';
-import { codeOf, isFinal, isRetryable, type ViewError } from './errors.ts';
+import { Tabring, TabringError, type JoinOptions } from '../index.ts';
+import {
+  forgottenError,
+  markJoinOfComponents,
+  watchLogouts,
+  type JoinWish,
+} from '../runtime/store/logouts.ts';
+import { codeOf, isFinal, type ViewError } from './errors.ts';
+import { logoutOf } from './logout.ts';
+import { isPassing, retryLater } from './retry-later.ts';
 import { afterWrites, unsentOf, writesOf } from './writes.ts';
 
 /* The life cycle of the rings that components hold: `<tab-ring>`, and `useRing` of React and Vue. */
 
+export { logoutCount, type JoinWish } from '../runtime/store/logouts.ts';
+
+// At once, because the logout may come before the page's first component.
+watchLogouts();
+
 /** The result of `useRing`. */
 export interface RingState {
-  /** The ring; null until the tab has joined. */
+  /** The ring; null until the tab has joined, and after the ring has ended. */
   readonly ring: Tabring | null;
-  /** Why the tab could not join; null otherwise. It stays while a join that may succeed later is repeated. */
+  /** Why the tab could not join, or why the ring has ended; null otherwise. It stays while a join that may succeed later is repeated. */
   readonly error: ViewError | null;
 }
 
@@ -22,18 +35,21 @@ export const JOINING: RingState = { ring: null, error: null };
  */
 const CLOSE_AFTER_MS = 1_000;
 
-/** The pause before a failed join is repeated doubles up to this maximum. */
-const RETRY_MS = 1_000;
-const RETRY_MS_MAX = 15_000;
-
 const CALLBACKS = ['onObstacle', 'onProgress', 'onMerge', 'onLineageConflict'] as const;
 
 type Join = (options: JoinOptions) => Promise<Tabring>;
 
 /** Kept on `globalThis`, because hot reload replaces modules. */
 const REGISTRY = Symbol.for('tabring/memberships');
-const shared = globalThis as { [REGISTRY]?: Map<string, Membership> };
+const END_LISTENERS = Symbol.for('tabring/memberships/ends');
+const shared = globalThis as {
+  [REGISTRY]?: Map<string, Membership>;
+  [END_LISTENERS]?: Set<(key: string) => void>;
+};
 export const memberships = (shared[REGISTRY] ??= new Map<string, Membership>());
+
+/** Each is called with the key of a membership whose ring has ended, or is about to be closed. */
+export const endListeners = (shared[END_LISTENERS] ??= new Set<(key: string) => void>());
 
 const identities = new WeakMap<object, number>();
 
@@ -64,11 +80,6 @@ function placeOf({ network, secret }: JoinOptions): string {
   return keyOf({ network, secret });
 }
 
-/** Whether a join may succeed later by itself. A store that fails needs the user. */
-function isPassing(error: unknown): boolean {
-  return isRetryable(error) && !String(codeOf(error)).startsWith('store-');
-}
-
 function isLabel(label: JoinOptions['label']): boolean {
   try {
     checkLabel(label);
@@ -83,7 +94,7 @@ export function enter(
   key: string,
   options: JoinOptions,
   listener: () => void,
-  join: Join = given => Tabring.join(given),
+  { wish, join = given => Tabring.join(given) }: { readonly wish: JoinWish; readonly join?: Join },
 ): Membership {
   for (const [its, other] of memberships) {
     // After a change of options, the new ring needs the store that the former one still has.
@@ -92,7 +103,7 @@ export function enter(
   }
   const membership = memberships.get(key) ?? new Membership(key, options, join);
   memberships.set(key, membership);
-  membership.add(listener, options);
+  membership.add(listener, options, wish);
   return membership;
 }
 
@@ -105,7 +116,10 @@ export class Membership {
   readonly #join: Join;
   /** The latest options of each component. */
   readonly #components = new Map<() => void, JoinOptions>();
+  readonly #wishes = new WeakMap<() => void, JoinWish>();
   #options: JoinOptions;
+  /** The ring, also after its end, until the next join begins. */
+  #ring: Tabring | null = null;
   #joining: AbortController | null = null;
   #stops: (() => void)[] = [];
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -128,17 +142,26 @@ export class Membership {
 
   /** Whether the ring has ended, or only waits for its last writes. */
   get isOver(): boolean {
-    const { ring } = this.state;
+    const ring = this.#ring;
     return !!ring && (ring.status === 'left' || !!partsOfRings.get(ring)?.supervisor.isEnding);
   }
 
-  add(listener: () => void, options: JoinOptions): void {
+  /** Whether the ring has ended. */
+  get hasLeft(): boolean {
+    return this.#ring?.status === 'left';
+  }
+
+  add(listener: () => void, options: JoinOptions, wish: JoinWish): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     this.#components.set(listener, options);
+    this.#wishes.set(listener, wish);
     this.update(listener, options);
-    // A failed join is repeated, for all components that wait for it.
-    if (this.state.ring || this.#joining) return;
+    // A failed join is repeated, for all components that wait for it. So is one that may be refused now.
+    const mayBeRefused = isFinal(this.fatal) || this.fatal?.code === 'forgotten';
+    if ((this.#ring && !mayBeRefused) || this.#joining) return;
+    this.#ring = null;
+    this.fatal = null;
     this.state = JOINING;
     void this.#begin();
   }
@@ -155,7 +178,13 @@ export class Membership {
 
   /** Removes a component. The ring is closed when its writes have paused and its edits are sent, unless another component comes before. */
   remove(listener: () => void): void {
-    if (!this.#components.delete(listener) || this.isUsed) return;
+    if (this.#components.delete(listener)) this.postponeClose();
+  }
+
+  /** Starts the delay of a ring without components anew. A component that has drawn the ring calls this before it is added. */
+  postponeClose(): void {
+    if (this.isUsed) return;
+    clearTimeout(this.#timer);
     const closeIfUnused = (): void => {
       if (this.#timer === timer) this.close();
     };
@@ -182,6 +211,7 @@ export class Membership {
     this.#components.clear();
     this.#joining?.abort();
     for (const stop of this.#stops) stop();
+    if (this.state.ring) this.#announceEnd();
     void this.state.ring?.close();
   }
 
@@ -191,28 +221,23 @@ export class Membership {
     const { signal: closed } = this.#joining;
     const state = await this.#attempt(closed).then(
       ring => ({ ring, error: null }),
-      (error: unknown) => ({ ring: null, error: error as ViewError }),
+      (error: unknown) => ({
+        ring: null,
+        // Only a logout ends a peer that is still joining.
+        error: codeOf(error) === 'left' ? forgottenError() : (error as ViewError),
+      }),
     );
     this.#joining = null;
     if (closed.aborted) return state.ring?.close(); // It may have joined before the abort took effect.
-    if (isPassing(state.error)) this.#retryLater();
+    if (isPassing(state.error)) {
+      this.#cancelRetry = retryLater(this.#failureCount++, () => void this.#begin());
+    }
     if (state.error && this.state.error?.message === state.error.message) return; // The components show it.
     this.state = state;
+    this.#ring = state.ring;
     if (state.ring) this.#watch(state.ring);
     this.#applyLabel();
     this.#tell();
-  }
-
-  #retryLater(): void {
-    const retry = (): void => void this.#begin();
-    const pauseMs = Math.min(RETRY_MS * 2 ** this.#failureCount++, RETRY_MS_MAX);
-    // At different times, because an outage ends for all pages at once.
-    const timer = setTimeout(retry, pauseMs * (0.5 + Math.random() / 2));
-    globalThis.addEventListener?.('online', retry);
-    this.#cancelRetry = () => {
-      clearTimeout(timer);
-      globalThis.removeEventListener?.('online', retry);
-    };
   }
 
   /** Joins with callbacks that call those of the latest rendering. */
@@ -225,6 +250,9 @@ export class Membership {
       (...values: unknown[]) => latest()[name]?.(...values),
     ]);
     const signal = this.#options.signal ? AbortSignal.any([this.#options.signal, closed]) : closed;
+    const wishes = (): JoinWish[] =>
+      [...this.#components.keys()].flatMap(listener => this.#wishes.get(listener) ?? []);
+    markJoinOfComponents(signal, wishes);
     return this.#join({ ...this.#options, ...Object.fromEntries(callbacks), signal });
   }
 
@@ -239,9 +267,10 @@ export class Membership {
       ring.on('statuschange', ({ status }) => {
         if (status !== 'left') return;
         for (const stop of this.#stops) stop();
-        this.fatal = cause;
-        // Only other options help, as after a join with these.
-        if (isFinal(cause)) this.state = { ring: null, error: cause };
+        this.fatal = logoutOf(ring) ?? cause;
+        const error = this.fatal ?? new TabringError('left', 'the peer has left the ring');
+        this.state = { ring: null, error };
+        this.#announceEnd();
         this.#tell();
       }),
     ];
@@ -250,6 +279,10 @@ export class Membership {
   #applyLabel(): void {
     const parts = this.state.ring && partsOfRings.get(this.state.ring);
     parts?.tab.setLabel(checkLabel(this.#options.label));
+  }
+
+  #announceEnd(): void {
+    for (const listener of endListeners) listener(this.#key);
   }
 
   #tell(): void {

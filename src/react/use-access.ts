@@ -1,6 +1,6 @@
 import { useCallback, useSyncExternalStore } from 'react';
 import type { Tabring } from '../index.ts';
-import type { ViewError } from '../kit/errors.ts';
+import { imported, type ViewError } from '../kit/errors.ts';
 import type {
   Client,
   ClientStatus,
@@ -57,12 +57,18 @@ export function useClient(
   };
   const open = async (_: object, given: typeof plain, signal: AbortSignal): Promise<Client> => {
     const all = { ...given, keys, WebSocket, signal };
-    return gateway
-      ? gateway.connect(all)
-      : (await import('../services/access/client/index.ts')).connect(all);
+    if (gateway) return gateway.connect(all);
+
+    const connect = await imported(
+      import('../services/access/client/index.ts').then(({ connect }) => connect),
+    );
+    return connect(all);
   };
   const base = options && (gateway === undefined ? REMOTE : gateway);
-  const { value: client, error } = useOpened(base, plain, open, [keys?.privateKey, WebSocket]);
+  const { value: client, error } = useOpened(null, base, plain, open, [
+    keys?.privateKey,
+    WebSocket,
+  ]);
   const useField = <T>(read: (own: Client) => T): T | undefined =>
     useEvents(client, CLIENT_EVENTS, read);
   return {
@@ -84,7 +90,9 @@ export function useGateway(
 ): GatewayState {
   const latest = useLatest(options?.onError);
   const open = async (on: Tabring, given: ServeOptions, signal: AbortSignal): Promise<Gateway> => {
-    const { serve } = await import('../services/access/gateway/index.ts');
+    const serve = await imported(
+      import('../services/access/gateway/index.ts').then(({ serve }) => serve),
+    );
     return serve(on, {
       ...given,
       onError: given.onError && (error => latest.current?.(error)),
@@ -99,6 +107,7 @@ export function useGateway(
     !options?.onError,
   ];
   const { value: gateway, error } = useResource(
+    ring,
     ring && options && (signal => open(ring, options, signal)),
     dependencies,
   );

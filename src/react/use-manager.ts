@@ -1,4 +1,5 @@
 import type { Tabring } from '../index.ts';
+import { imported } from '../kit/errors.ts';
 import type { ManageOptions, Manager } from '../services/management/index.ts';
 import { useOpened } from './use-opened.ts';
 import type { ResourceState } from './use-resource.ts';
@@ -15,7 +16,12 @@ export function useManager(
   { space, ...options }: ManageOptions = {},
 ): ResourceState<Manager> {
   const open = async (base: Tabring, given: ManageOptions, signal: AbortSignal) => {
-    const { manage, managerOf } = await import('../services/management/index.ts');
+    const { manage, managerOf } = await imported(
+      import('../services/management/index.ts').then(({ manage, managerOf }) => ({
+        manage,
+        managerOf,
+      })),
+    );
     signal.throwIfAborted();
     const former = managerOf(base);
     const manager = manage(base, { ...given, ...(space !== undefined && { space }) });
@@ -26,6 +32,6 @@ export function useManager(
     count(1);
     return { manager, close: () => count(-1) };
   };
-  const { value, error } = useOpened(ring, options, open, [space]);
+  const { value, error } = useOpened(ring, ring, options, open, [space]);
   return { value: value?.manager ?? null, error };
 }

@@ -7,6 +7,7 @@ import type {
   Target,
 } from '../services/objects/index.ts';
 import { useLatest } from './use-latest.ts';
+import { useRingEnd } from './use-ring-end.ts';
 
 /**
  * The proxy and the state of an object; renders again when its state, host or fault changes. The ref may be created
@@ -21,8 +22,9 @@ export function useObject<T extends AnyObject>(
   target: Target<T> | null | undefined,
   { onEvent }: FollowOptions = {},
 ): FollowedObject<T> {
+  const isForgotten = useRingEnd(space?.ring)?.code === 'forgotten';
   // Equal refs give the same proxy, so the proxy identifies the watch.
-  const object = space && target ? space.get(target) : null;
+  const object = space && target && !isForgotten ? space.get(target) : null;
   const loading = { object, state: undefined, view: undefined, fault: undefined };
   const [known, setKnown] = useState<FollowedObject<T>>(loading);
   const latestOnEvent = useLatest(onEvent);
@@ -36,6 +38,7 @@ export function useObject<T extends AnyObject>(
       event: event => latestOnEvent.current?.(event),
     });
   }, [space, object]);
+  if (isForgotten) return { ...loading, fault: 'unreachable' };
   if (known.object === object) return known;
   // Decided while rendering: an effect would come after the former object's state was drawn.
   setKnown(loading);

@@ -1,4 +1,5 @@
 import type { DependencyList } from 'react';
+import type { Tabring } from '../index.ts';
 import { useLatest } from './use-latest.ts';
 import { useResource, type ResourceState } from './use-resource.ts';
 
@@ -7,6 +8,7 @@ import { useResource, type ResourceState } from './use-resource.ts';
  * the latest rendering.
  */
 export function useOpened<Base, Options extends object, T extends object>(
+  ring: Tabring | null | undefined,
   base: Base | null,
   options: Options,
   open: (base: Base, options: Options, signal: AbortSignal) => T | Promise<T>,
@@ -21,9 +23,9 @@ export function useOpened<Base, Options extends object, T extends object>(
     ]),
   );
   const key = JSON.stringify(options, (_, value: unknown) => typeof value === 'function' || value);
-  return useResource(base ? signal => open(base, { ...options, ...callbacks }, signal) : null, [
-    base,
-    key,
-    ...dependencies,
-  ]);
+  return useResource(
+    ring,
+    base ? signal => open(base, { ...options, ...callbacks }, signal) : null,
+    [base, key, ...dependencies],
+  );
 }

@@ -12,16 +12,18 @@ import {
 } from '../services/queues/index.ts';
 import { useLatest } from './use-latest.ts';
 import { useResource, type ResourceState } from './use-resource.ts';
+import { useRingEnd } from './use-ring-end.ts';
 
-/** The queue with this name, as the same object in every render. Pass null while there is no ring. */
+/** The queue with this name, as the same object in every render. Pass null while there is no ring. Null after the ring's end. */
 export function useQueue<T = Value>(
   ring: Tabring | null,
   name: string,
   options: QueueOptions = {},
 ): Queue<T> | null {
+  const openRing = useRingEnd(ring) ? null : ring;
   return useMemo(
-    () => ring && queue<T>(ring, name, options),
-    [ring, name, JSON.stringify(options)],
+    () => openRing && queue<T>(openRing, name, options),
+    [openRing, name, JSON.stringify(options)],
   );
 }
 
@@ -55,5 +57,5 @@ export function useConsumer<T>(
     });
   };
   const dependencies = [source, method, concurrency, !onError, priority, signal, timeoutMs];
-  return useResource(source && (closed => open(source, closed)), dependencies);
+  return useResource(null, source && (closed => open(source, closed)), dependencies);
 }

@@ -21,7 +21,7 @@ export function useBroadcast(
 ): ResourceState<Broadcast> {
   const open = (base: MediaStream, given: typeof options, signal: AbortSignal) =>
     publish(ring as Tabring, name, base, { ...given, signal });
-  return useChanges(useOpened(ring && media, options, open, [ring, name]));
+  return useChanges(useOpened(ring, ring && media, options, open, [ring, name]));
 }
 
 /** Watches a broadcast while the component is mounted. Pass null while there is no ring. */
@@ -30,7 +30,9 @@ export function usePlayer(
   name: string,
   options: WatchOptions & BackgroundOptions = {},
 ): ResourceState<Player> {
-  return useChanges(useOpened(ring, options, (base, given) => watch(base, name, given), [name]));
+  return useChanges(
+    useOpened(ring, ring, options, (base, given) => watch(base, name, given), [name]),
+  );
 }
 
 /** Renders again at each `change`. */

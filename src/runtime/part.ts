@@ -41,22 +41,30 @@ export class Part<Module> {
 
   async #load(): Promise<Module> {
     try {
-      this.#module = await this.#import();
-    } catch (cause) {
+      this.#module = await imported(this.#import());
+    } catch (error) {
       this.#loading = null;
-      return throwImportFailure(cause);
+      throw error;
     }
     for (const listener of [...this.#listeners]) listener(this.#module);
     return this.#module;
   }
 }
 
-/** Throws the error for a dynamic import that has failed. */
-export function throwImportFailure(cause: unknown): never {
-  throw new TabringError(
-    'unreachable',
-    `a file of tabring cannot be loaded: load the page again. Its server may have another release ` +
-      `by now, or cannot be reached (${messageOf(cause)})`,
-    { cause },
-  );
+/**
+ * Every `import()` of the library passes through this function, which lint checks. An import fails offline, and after
+ * a deploy has removed the file. The browser's `TypeError` has no code, so a caller could not tell that from a bug.
+ * This rejects with `TabringError` `unreachable` instead.
+ */
+export function imported<Module>(loading: Promise<Module>): Promise<Module> {
+  return loading.catch((cause: unknown) => {
+    if (cause instanceof TabringError) throw cause; // It has passed through here before.
+
+    throw new TabringError(
+      'unreachable',
+      `a file of tabring cannot be loaded: load the page again. Its server may have another release ` +
+        `by now, or cannot be reached (${messageOf(cause)})`,
+      { cause },
+    );
+  });
 }

@@ -1,5 +1,5 @@
 import type { Tabring } from '../index.ts';
-import { codeOf } from '../kit/errors.ts';
+import { codeOf, imported } from '../kit/errors.ts';
 import { PASSING } from '../services/files/passing.ts';
 import type { Files } from '../services/files/types.ts';
 import { BLOCK_BYTES, type Block, type FileHead } from './format.ts';
@@ -135,7 +135,7 @@ class FileSource {
   }
 
   async #open(): Promise<Files> {
-    const loading = import('../services/files/open-files.ts');
+    const loading = imported(import('../services/files/open-files.ts'));
     return (await this.#ring.environment.external(loading)).openReader(this.#ring);
   }
 }

@@ -7,7 +7,8 @@ import {
   type MaybeRefOrGetter,
   type Ref,
 } from 'vue';
-import type { ViewError } from '../kit/errors.ts';
+import { imported, type ViewError } from '../kit/errors.ts';
+import { isPassing, retryLater } from '../kit/retry-later.ts';
 import type {
   Client,
   ClientStatus,
@@ -62,8 +63,7 @@ export function useClient(options: MaybeRefOrGetter<ClientOptions | null | undef
     const { signal } = controller;
     const open = async (): Promise<void> => {
       const all = { ...others, signal };
-      const client = await (gateway?.connect(all) ??
-        (await import('../services/access/client/index.ts')).connect(all));
+      const client = await (gateway ? gateway.connect(all) : connectRemote(all));
       if (signal.aborted) return client.close();
       const stops = EVENTS.map(type => client.on(type, () => triggerRef(opened)));
       signal.addEventListener('abort', () => {
@@ -71,12 +71,23 @@ export function useClient(options: MaybeRefOrGetter<ClientOptions | null | undef
         afterWrites(client, () => void client.close());
       });
       opened.value = client;
+      failure.value = null;
     };
-    // After the clean-up, nothing waits for this attempt.
-    open().catch((error: unknown) => {
-      if (!signal.aborted) failure.value = error as ViewError;
+
+    let failureCount = 0;
+    let cancelRetry = (): void => {};
+    const attempt = (): void => {
+      open().catch((error: unknown) => {
+        if (signal.aborted) return; // After the clean-up, nothing waits for this attempt.
+        failure.value = error as ViewError;
+        if (isPassing(error)) cancelRetry = retryLater(failureCount++, attempt);
+      });
+    };
+    attempt();
+    onCleanup(() => {
+      controller.abort();
+      cancelRetry();
     });
-    onCleanup(() => controller.abort());
   });
   return {
     client: computed(() => opened.value),
@@ -87,6 +98,13 @@ export function useClient(options: MaybeRefOrGetter<ClientOptions | null | undef
     isOutdated: computed(() => opened.value?.isOutdated ?? false),
     error: computed(() => opened.value?.error ?? failure.value),
   };
+}
+
+async function connectRemote(options: ConnectOptions): Promise<Client> {
+  const connect = await imported(
+    import('../services/access/client/index.ts').then(({ connect }) => connect),
+  );
+  return connect(options);
 }
 
 /** Callbacks are not compared. */

@@ -1,13 +1,13 @@
 import { computed, shallowRef, toValue, watchEffect, type MaybeRefOrGetter, type Ref } from 'vue';
 import type { JoinOptions, Tabring } from '../index.ts';
 import type { ViewError } from '../kit/errors.ts';
-import { enter, JOINING, keyOf } from '../kit/memberships.ts';
+import { enter, JOINING, keyOf, logoutCount } from '../kit/memberships.ts';
 
 /** The result of `useRing`. */
 export interface RingRefs {
-  /** The ring; null until the tab has joined. */
+  /** The ring; null until the tab has joined, and after the ring has ended. */
   readonly ring: Readonly<Ref<Tabring | null>>;
-  /** Why the tab could not join; null otherwise. It stays while a join that may succeed later is repeated. */
+  /** Why the tab could not join, or why the ring has ended; null otherwise. It stays while a join that may succeed later is repeated. */
   readonly error: Readonly<Ref<ViewError | null>>;
 }
 
@@ -17,12 +17,16 @@ export interface RingRefs {
  */
 export function useRing(options: MaybeRefOrGetter<JoinOptions | null | undefined>): RingRefs {
   const state = shallowRef(JOINING);
+  let wish = { key: '', logoutCount: 0 };
   watchEffect(onCleanup => {
     const given = toValue(options);
+    const key = given ? keyOf(given) : '';
+    // The effect also runs again with equal options, which are no new login.
+    if (key !== wish.key) wish = { key, logoutCount: logoutCount() };
     state.value = JOINING;
     if (!given) return;
     const show = (): void => void (state.value = membership.state);
-    const membership = enter(keyOf(given), { ...given }, show);
+    const membership = enter(key, { ...given }, show, { wish });
     onCleanup(() => membership.remove(show));
     show();
   });

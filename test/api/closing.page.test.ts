@@ -56,7 +56,7 @@ describe('the end of a ring in a page', function () {
   it("waits for a removed component's loop of reads and writes", async () => {
     const options: JoinOptions = { network: crypto.randomUUID(), store: 'memory' };
     const { promise: joined, resolve: listener } = Promise.withResolvers<void>();
-    const membership = enter(keyOf(options), options, listener);
+    const membership = enter(keyOf(options), options, listener, { wish: { logoutCount: 0 } });
     await joined;
     const ring = membership.state.ring!;
     membership.remove(listener);
@@ -70,7 +70,7 @@ describe('the end of a ring in a page', function () {
   it('is not caused by a new label, which takes effect', async () => {
     const options: JoinOptions = { network: crypto.randomUUID(), store: 'memory', label: 'old' };
     const { promise: joined, resolve: listener } = Promise.withResolvers<void>();
-    const membership = enter(keyOf(options), options, listener);
+    const membership = enter(keyOf(options), options, listener, { wish: { logoutCount: 0 } });
     await joined;
     const { supervisor } = partsOfRings.get(membership.state.ring!)!;
     membership.update(listener, { ...options, label: 'new' });

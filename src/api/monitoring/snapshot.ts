@@ -88,8 +88,8 @@ export interface MergeSnapshot {
 export interface RingSnapshot {
   readonly network: string;
   readonly status: RingStatus;
-  /** Set if the ring has left because the server refuses its secret for good. */
-  readonly endedBy?: 'secret-changed' | 'vault-deleted';
+  /** Set if the ring has left because the server refuses its secret for good, or because of `Tabring.forget`. */
+  readonly endedBy?: 'secret-changed' | 'vault-deleted' | 'forgotten';
   /** The role in effect: `'auto'` is `'probation'` or `'member'`, and a host is a `'member'`. Missing before the store is open. */
   readonly role?: 'guest' | 'probation' | 'member' | 'always-on';
   /** The placement in effect in the network. Missing before the store is open. */

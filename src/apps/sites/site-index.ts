@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { imported } from '../../kit/errors.ts';
 import type { Wait } from '../../kit/waiting.ts';
 import type { FileId, Files } from '../../services/files/index.ts';
 import { invalid, SitesError } from './errors.ts';
@@ -69,7 +70,7 @@ export async function addFolder(
   { onProgress, fallback, ...options }: PublishOptions,
 ): Promise<{ index: SiteIndex; indexId: FileId; size: number }> {
   // Visitors do not need the table of types.
-  const { default: mime } = await files.ring.environment.external(import('mime/lite'));
+  const { default: mime } = await files.ring.environment.external(imported(import('mime/lite')));
   const index = new Map<string, { id: FileId; type: string }>();
   // A large folder takes longer than `add` waits before it warns of a file without a named pin.
   const adding = { ...options, pin: 'sites/new' };

@@ -28,6 +28,7 @@ const REASONS = new Map<unknown, RetryReason>([
   ['nobody-there', 'unready'],
   ['signaling-unreachable', 'unready'],
   ['aborted', 'stopped'],
+  ['forgotten', 'stopped'],
   ['left', 'stopped'],
   ['superseded', 'stopped'],
   ['secret-changed', 'stopped'],

@@ -146,7 +146,9 @@ export class RingLog extends BaseElement {
 
   protected override willUpdate(changed: PropertyValues<this>): void {
     if (changed.has('source')) this.#followSource();
-    if (!this.paused) this.#shown = this.#lines;
+    // Lines name keys.
+    if (this.#source.isForgotten) this.#lines = [];
+    if (!this.paused || this.#source.isForgotten) this.#shown = this.#lines;
   }
 
   protected override render(): TemplateResult {

@@ -8,6 +8,7 @@ import { BaseElement } from '../shared/base-element.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { describeError, toTabringError } from '../shared/error-text.ts';
 import { formatValue } from '../shared/format-value.ts';
+import { renderLogout } from '../shared/render-logout.ts';
 import { RingController } from '../shared/ring-controller.ts';
 import { controls, theme } from '../shared/theme.ts';
 import { KeySelectEvent } from './key-select-event.ts';
@@ -88,9 +89,11 @@ export class RingStore extends BaseElement {
 
   protected override willUpdate(): void {
     this.#readings.watch(this.#source.ring, this.keys);
+    if (this.#source.isForgotten) this.#outcome = { type: 'nothing' }; // It may quote a value.
   }
 
   protected override render(): TemplateResult {
+    if (this.#source.isForgotten) return renderLogout();
     const note = html`<p class="empty" part="last-known">
       These are the last known values. A tab that does not answer may have newer ones, so changes
       wait for it.

@@ -1,6 +1,7 @@
 import { ContextConsumer } from '@lit/context';
 import type { LitElement, ReactiveController } from 'lit';
 import type { Tabring, TabringEventMap } from '../../api/tabring.ts';
+import { logoutOf } from '../../kit/logout.ts';
 import { joinStateContext, ringContext, type JoinState } from './context.ts';
 
 export interface RingControllerOptions {
@@ -24,6 +25,8 @@ export class RingController implements ReactiveController {
   readonly #stateConsumer: ContextConsumer<typeof joinStateContext, LitElement>;
   #own: Tabring | undefined;
   #provided: Tabring | undefined;
+  /** Stays when the enclosing `<tab-ring>` loses its ring, until that element joins again. */
+  #lastProvided: Tabring | undefined;
   #joinState: JoinState | 'waiting' | number | undefined;
   #followed: Tabring | undefined;
   /** Whether the host was removed from the page, and has found no enclosing ring since. */
@@ -38,6 +41,7 @@ export class RingController implements ReactiveController {
       subscribe: true,
       callback: ring => {
         this.#provided = ring;
+        this.#lastProvided = ring ?? this.#lastProvided;
         this.#isLoose = false;
         this.#follow();
       },
@@ -47,18 +51,25 @@ export class RingController implements ReactiveController {
       subscribe: true,
       callback: state => {
         this.#joinState = state;
+        if (state === 'joining' || state === 'idle') this.#lastProvided = undefined;
       },
     });
     host.addController(this);
   }
 
-  /** The current ring of the host. */
+  /** The current ring of the host. After `Tabring.forget` it has none, and so drops what it has read. */
   get ring(): Tabring | undefined {
-    return this.#own ?? this.#provided;
+    return this.isForgotten ? undefined : (this.#own ?? this.#provided);
+  }
+
+  /** Whether `Tabring.forget` has ended the host's ring. */
+  get isForgotten(): boolean {
+    return logoutOf(this.#own ?? this.#lastProvided) !== null;
   }
 
   /** The state of the enclosing `<tab-ring>`, which shows whether there will be a ring. */
   get joinState(): JoinState | undefined {
+    if (this.isForgotten) return 'left';
     const state = this.#joinState;
     return state === 'waiting' || typeof state === 'number' ? 'joining' : state;
   }
@@ -103,6 +114,7 @@ export class RingController implements ReactiveController {
   #forget(): void {
     this.#isLoose = false;
     this.#provided = undefined;
+    this.#lastProvided = undefined;
     this.#joinState = undefined;
     this.#follow();
   }
@@ -119,8 +131,9 @@ export class RingController implements ReactiveController {
 
   #listen(ring: Tabring): (() => void)[] {
     const listeners = Object.entries(this.#options.listeners ?? {});
-    return listeners.map(([type, listener]) =>
+    const stops = listeners.map(([type, listener]) =>
       ring.on(type as keyof TabringEventMap, listener as (event: Event) => void),
     );
+    return [...stops, ring.on('statuschange', () => this.#follow())];
   }
 }

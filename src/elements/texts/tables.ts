@@ -1,15 +1,20 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { englishTexts } from './english.ts';
 import type { historyTexts } from './history.ts';
+import type { LOGOUT_TEXTS } from './logout.ts';
+
+type OptionalKey = keyof typeof historyTexts | keyof typeof LOGOUT_TEXTS;
 
 /** Plain text with placeholders such as `{name}`. A text with `{count}` may have a form for each plural category. */
 export type ElementText =
   | string
   | ({ readonly other: string } & { readonly [Form in Intl.LDMLPluralRule]?: string });
 
-/** All texts of the elements for end users, in one language. Those of `<ring-history>` are optional. */
-export type Texts = { readonly [Key in keyof typeof englishTexts]: ElementText } & {
-  readonly [Key in keyof typeof historyTexts]?: ElementText;
+/** All texts of the elements for end users, in one language. Those of `<ring-history>` and of a logout are optional. */
+export type Texts = {
+  readonly [Key in Exclude<keyof typeof englishTexts, OptionalKey>]: ElementText;
+} & {
+  readonly [Key in OptionalKey]?: ElementText;
 };
 
 interface Registry {

@@ -6,6 +6,7 @@ import { browserKey } from '../page-profile.ts';
 import { withinDeadline } from './deadline.ts';
 import { announceForget, forgetNameOf } from './forget-notice.ts';
 import { deleteLayerStorage, storagePrefixOf } from './layer-storage.ts';
+import { noteLogout } from './logouts.ts';
 import { holdersKey } from './named-holders.ts';
 import { countPendingActions, offlineNameOf } from './offline-store.ts';
 import { clearFormer } from './own-store.ts';
@@ -25,7 +26,11 @@ const RELEASE_MS = 7_000;
  * `store-failed`, or with `busy` if the outbox has pending actions and the call is not forced.
  */
 export async function forgetNetwork(network: string, isForced: boolean): Promise<void> {
-  if (isStorageRefused()) return announceForget(network);
+  if (isStorageRefused()) {
+    await announceForget(network);
+    return noteLogout(network, { isOwn: true });
+  }
+
   const locks = pageLocks();
   const forget = async (): Promise<void> => {
     if (locks && !isForced) await checkOutbox(network);
@@ -36,6 +41,7 @@ export async function forgetNetwork(network: string, isForced: boolean): Promise
     if (locks) await deleteLayerStorage(network);
     clearFormer(network);
     clearLocalStorage(network);
+    noteLogout(network, { isOwn: true });
   };
   try {
     await (locks ? waitForLock(locks, forgetNameOf(network), {}, forget) : forget());

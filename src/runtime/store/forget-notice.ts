@@ -1,5 +1,6 @@
 import { openPageChannel } from '../page-channel.ts';
 import { pageLocks, waitForLock } from '../page-locks.ts';
+import { announceLogout, noteLogout } from './logouts.ts';
 
 type Watcher = { readonly network: string; readonly leave: () => Promise<void> };
 
@@ -16,7 +17,10 @@ export function watchForget(network: string, leave: () => Promise<void>): () => 
   const channel = openPageChannel(forgetNameOf(network));
   channel?.addEventListener('message', ({ data: atMs }: MessageEvent<unknown>) => {
     // A late notice must not end a ring that was joined after the logout.
-    if (typeof atMs === 'number' && atMs >= sinceMs) void leave();
+    if (typeof atMs !== 'number' || atMs < sinceMs) return;
+
+    noteLogout(network); // Wire: a page of 0.8.0 or earlier sends only this notice.
+    void leave();
   });
   watchers.add(watcher);
   return () => {
@@ -27,6 +31,8 @@ export function watchForget(network: string, leave: () => Promise<void>): () => 
 
 /** Tells all rings of the network in this browser to leave; resolves when those of this page have left. */
 export async function announceForget(network: string): Promise<void> {
+  announceLogout(network);
+
   const channel = openPageChannel(forgetNameOf(network));
   channel?.postMessage(Date.now());
   channel?.close();

@@ -1,5 +1,6 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit';
 import type { Value } from '../../index.ts';
+import { logoutOf } from '../../kit/logout.ts';
 import type { Fault, ObjectView, Space } from './space-types.ts';
 import type { AnyObject, Remote, StateOf, Target } from './types.ts';
 
@@ -19,7 +20,7 @@ export interface FollowOptions {
 export interface FollowedObject<T extends AnyObject> {
   /** The proxy; null while there is no space or no target. */
   readonly object: Remote<T> | null;
-  /** The latest state; undefined before the first read. It is kept during a fault. */
+  /** The latest state; undefined before the first read. It is kept during a fault, but not after `Tabring.forget`. */
   readonly state: StateOf<T> | undefined;
   /** The latest state with its host, revision and version; undefined before the first read. */
   readonly view: ObjectView<StateOf<T>> | undefined;
@@ -82,13 +83,16 @@ export class ObjectController<T extends AnyObject>
 
   hostUpdate(): void {
     const { space, target } = this.#choose();
-    const object = space && target ? space.get(target) : null;
+    // The space reports a fault when its ring ends, which updates the host.
+    const isForgotten = logoutOf(space?.ring) !== null;
+    const object = space && target && !isForgotten ? space.get(target) : null;
     if (object !== this.#object) {
       this.#unwatch();
       this.#object = object;
       this.#view = undefined;
       this.#fault = undefined;
     }
+    if (isForgotten) this.#fault = 'unreachable';
     // Lit also updates a disconnected element. A watch that began then would never end.
     if (!space || !object || !this.#isConnected) return;
     this.#stop ??= space.watch<T>(object, {

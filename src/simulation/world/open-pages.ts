@@ -1,6 +1,7 @@
 import type { JoinOptions } from '../../api/options.ts';
 import type { Tabring } from '../../api/tabring.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
+import { imported } from '../../runtime/part.ts';
 import { parseSecret } from '../../runtime/secrets/generated-secret.ts';
 import type { SessionWorld } from './page-world.ts';
 import { never, Page } from './page.ts';
@@ -77,7 +78,7 @@ export class OpenPages {
 
   /** The API is loaded only now: a simulation of bare peers does not need it. */
   async join(page: Page, options: JoinOptions): Promise<Tabring> {
-    const loading = import('./simulated-platform.ts').then(async module => {
+    const loading = imported(import('./simulated-platform.ts')).then(async module => {
       await module.loadParts();
       return module;
     });

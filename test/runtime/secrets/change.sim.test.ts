@@ -221,12 +221,10 @@ describe('changeSecret', () => {
     'gives the hooks an error in place of the ring',
     inHome(async home => {
       const ann = await home.open();
-      const membership = enter(
-        keyOf(HOME),
-        HOME,
-        () => {},
-        () => home.open(),
-      );
+      const membership = enter(keyOf(HOME), HOME, () => {}, {
+        wish: { logoutCount: 0 },
+        join: () => home.open(),
+      });
       await until(home, () => membership.state.ring !== null);
       await change(ann);
       await until(home, () => membership.state.ring === null);

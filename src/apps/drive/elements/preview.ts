@@ -3,6 +3,7 @@ import { property, state } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
 import { customElement, theme } from '../../../elements/index.ts';
 import { BaseElement } from '../../../elements/shared/base-element.ts';
+import { imported } from '../../../kit/errors.ts';
 import type { Files } from '../../../services/files/index.ts';
 import type { FileEntry } from '../types.ts';
 import { describeError, formatSize } from './words.ts';
@@ -106,7 +107,7 @@ export class DrivePreview extends BaseElement {
   async #fetch(signal: AbortSignal): Promise<Content> {
     const { files, entry } = this;
     if (entry.size === 0) return note('This file is empty.');
-    const { default: mime } = await import('mime/lite');
+    const { default: mime } = await imported(import('mime/lite'));
     // `.ts` is a registered type of video, but more often source code.
     const type = (!entry.name.endsWith('.ts') && mime.getType(entry.name)) || '';
     const medium = (['image', 'video', 'audio'] as const).find(each => type.startsWith(`${each}/`));

@@ -3,6 +3,8 @@ import { property, state } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
 import { controls, customElement, theme } from '../../../elements/index.ts';
 import { BaseElement } from '../../../elements/shared/base-element.ts';
+import { LogoutController } from '../../../elements/shared/logout-controller.ts';
+import { renderLogout } from '../../../elements/shared/render-logout.ts';
 import type { Drive } from '../drive.ts';
 import type { Entry, TrashEntry } from '../types.ts';
 import { Activity, type Notice } from './activity.ts';
@@ -56,6 +58,7 @@ export class RingDrive extends BaseElement {
     pageCount: this.#arrangement.needsAllEntries ? Infinity : this.pageCount,
   }));
   readonly #status = new StatusController(this, () => this.drive?.files);
+  readonly #logout = new LogoutController(this, () => this.drive?.files.ring);
   readonly #activity = new Activity(this);
   readonly #arrangement = new Arrangement(this);
   readonly #list: ListContext = {
@@ -96,6 +99,7 @@ export class RingDrive extends BaseElement {
   }
 
   protected override render(): TemplateResult {
+    if (this.#logout.isForgotten) return renderLogout();
     const { drive, trash } = this;
     if (!drive) return html`<p class="empty">Opening the drive…</p>`;
     const go = (path: string): void => this.#go(path);

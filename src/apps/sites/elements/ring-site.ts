@@ -1,4 +1,6 @@
 import { BaseElement } from '../../../elements/shared/base-element.ts';
+import { LogoutController } from '../../../elements/shared/logout-controller.ts';
+import { renderLogout } from '../../../elements/shared/render-logout.ts';
 import { windowOf } from '../../../elements/shared/window-of.ts';
 import { messageOf } from '../../../kit/errors.ts';
 import { html, nothing, type TemplateResult } from 'lit';
@@ -38,6 +40,7 @@ export class RingSite extends BaseElement {
   /** The id of the site's current version; null if it was removed. */
   @state() private currentId: string | null | undefined;
 
+  readonly #logout = new LogoutController(this, () => this.files?.ring);
   #visit: Visit | undefined;
   #visiting: AbortController | undefined;
   #inputs: readonly unknown[] = [];
@@ -59,7 +62,7 @@ export class RingSite extends BaseElement {
   }
 
   protected override willUpdate(): void {
-    const files = this.isConnected ? this.files : undefined;
+    const files = this.isConnected && !this.#logout.isForgotten ? this.files : undefined;
     const inputs = [files, this.name, this.host, this.path];
     if (this.#inputs.length > 0 && inputs.every((input, i) => input === this.#inputs[i])) return;
     this.#inputs = inputs;
@@ -82,6 +85,7 @@ export class RingSite extends BaseElement {
   }
 
   protected override render(): TemplateResult {
+    if (this.#logout.isForgotten) return renderLogout();
     return html`<div class="layout">
       <div role="status">${this.#notice()}</div>
       <div class="stage">${this.frame}${this.#cover()}</div>

@@ -1,3 +1,4 @@
+import { imported } from '../../../kit/errors.ts';
 import { guarded, Listeners } from '../../../kit/listeners.ts';
 import type { WaitOptions } from '../../../kit/waiting.ts';
 import { trackWrite } from '../../../kit/writes.ts';
@@ -56,7 +57,7 @@ export class FilesOnDemand {
       this.#listeners.emit();
     };
     return (this.#loading ??= this.#connection.environment
-      .external(import('./attachments/attachments.ts'))
+      .external(imported(import('./attachments/attachments.ts')))
       .then(module => module.openAttachments(this.#store, this.#connection, onUploads))
       .catch((error: unknown) => {
         this.#loading = undefined;

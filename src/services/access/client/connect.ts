@@ -1,4 +1,5 @@
 import type { Environment, IceServersOption } from '../../../index.ts';
+import { imported } from '../../../kit/errors.ts';
 import { RunningClock } from '../../../kit/running-clock.ts';
 import { testHook } from '../../../kit/test-hook.ts';
 import { environmentOf } from '../../collections/remote/client-side.ts';
@@ -48,7 +49,7 @@ async function open(options: ConnectOptions): Promise<Client> {
   const dialer = async (onError: (error: unknown) => void): Promise<Dialer> => {
     const dialers = url === undefined ? [] : [webSocketDialer({ url, WebSocket })];
     if (signaling !== undefined) {
-      const { webRtcDialer } = await import('../channels/webrtc-dialer.ts');
+      const { webRtcDialer } = await imported(import('../channels/webrtc-dialer.ts'));
       dialers.push(webRtcDialer({ signaling, iceServers, address, onError }));
     }
     let count = 0;

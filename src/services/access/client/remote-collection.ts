@@ -1,4 +1,5 @@
 import type { Value } from '../../../index.ts';
+import { imported } from '../../../kit/errors.ts';
 import { withSignals, withTimeout } from '../../../kit/waiting.ts';
 import { beginWrite, trackWrite } from '../../../kit/writes.ts';
 import type { StoreCallOptions } from '../../collections/index.ts';
@@ -85,7 +86,9 @@ export class RemoteCollection implements Backend {
   async watch(onStale: () => void, { query, window, isObserved }: Read): Promise<Watch> {
     const connection = this.#connection;
     if (!isObserved) {
-      const { RemoteWatch } = await connection.environment.external(import('./remote-watch.ts'));
+      const { RemoteWatch } = await connection.environment.external(
+        imported(import('./remote-watch.ts')),
+      );
       return new RemoteWatch(connection, onStale);
     }
     const topic = { type: 'query', ...about(this.#context, query), size: window.size } as const;

@@ -25,7 +25,7 @@ export interface RowsState<Row> {
   readonly pending: ReadonlySet<RowId>;
   /** Whether the rows are the last known ones, and may be out of date: see `localFirst` and `offline`. */
   readonly isLocal: boolean;
-  /** The error of the last read, or null. `rows` keeps its previous value, unless the read was denied. */
+  /** The error of the last read, or null. `rows` keeps its previous value, unless the code is `denied` or `forgotten`. */
   readonly error: ViewError | null;
 }
 
@@ -109,7 +109,8 @@ export class RowsSource<Row> extends Handle {
       listener();
     };
     const onError = (error: unknown): void => {
-      const kept = codeOf(error) === 'denied' ? RowsSource.LOADING : this.#state;
+      const isLost = codeOf(error) === 'denied' || codeOf(error) === 'forgotten';
+      const kept = isLost ? RowsSource.LOADING : this.#state;
       change({ ...kept, isLoading: false, error: error as ViewError });
     };
     const size = this.#size === undefined ? {} : { size: this.#size };
@@ -120,6 +121,7 @@ export class RowsSource<Row> extends Handle {
       ...size,
       localFirst,
       onError,
+      onLogout: onError,
       watchHasMore: true,
       optimistic: true,
       firstPage,

@@ -2,6 +2,7 @@ import type { Environment, Tabring } from '../../../index.ts';
 import { closing, Resource, type Closing } from '../../../kit/closing.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import { guarded } from '../../../kit/listeners.ts';
+import { onLogout } from '../../../kit/logout.ts';
 import { outboxFlushes } from '../../../kit/outboxes.ts';
 import { asService, reportOutsideWrite } from '../../../kit/transactions.ts';
 import {
@@ -27,6 +28,8 @@ import { listNewest, readEntry } from './listing.ts';
 import { Recorder } from './recorder.ts';
 import { Revert } from './revert.ts';
 import type {
+  HistoryChange,
+  HistoryEntry,
   HistoryObserveOptions,
   HistoryOptions,
   HistoryPage,
@@ -47,15 +50,19 @@ const ERASED_COUNT = 3;
 /**
  * Opens the history of a ring. From now on, each commit of this page that changes these collections also writes an entry.
  * Open it together with the collections, so that it has the edits that the outbox sends at the start.
+ * With `history<ChangeOf<{ bills: typeof bills }>>(…)`, the changes have the types of your rows.
  *
  * @throws CollectionError `invalid-argument`; for a client, `unsupported`.
  */
-export function history(ring: Tabring, options: HistoryOptions): History {
-  return new History(ring, options);
+export function history<Change extends HistoryChange = HistoryChange>(
+  ring: Tabring,
+  options: HistoryOptions,
+): History<Change> {
+  return new History<Change>(ring, options);
 }
 
 /** Who has changed which rows, and a way to take an edit back. Created by `history`. */
-export class History extends Resource {
+export class History<Change extends HistoryChange = HistoryChange> extends Resource {
   readonly #ring: Tabring;
   readonly #environment: Environment;
   /** Any of its collections. It leads to all others. */
@@ -93,7 +100,7 @@ export class History extends Resource {
    * Reads the newest entries, or those after a cursor. It needs the network: the history has no offline copy. The first page
    * waits for this browser's pending edits.
    */
-  async page(options: HistoryPageOptions = {}): Promise<HistoryPage> {
+  async page(options: HistoryPageOptions = {}): Promise<HistoryPage<Change>> {
     const call = this.#checkCall(options);
     const { row, size } = checkSelection(options);
     const { after } = options;
@@ -109,23 +116,40 @@ export class History extends Resource {
       Array.from(found, one => readEntry(this.#ring, one, { row, isWhole: true }, call)),
     );
     const end = nextId === null ? null : ([...found.keys()].at(-1) ?? null);
-    return { entries: read.filter(entry => entry !== null), end, ...dropped };
+    return {
+      entries: read.filter(entry => entry !== null) as HistoryEntry<Change>[],
+      end,
+      ...dropped,
+    };
   }
 
   /**
    * Calls back with the first page once it can be read, and again when it changes. Of an import, or of an entry above
-   * 4 KiB, it may have only the first rows, with shortened values. Returns an unsubscribe function.
+   * 4 KiB, it may have only the first rows, with shortened values. After `Tabring.forget`, its own `onError` gets
+   * `forgotten`. Returns an unsubscribe function.
    */
-  observe(observer: (page: HistoryPage) => void, options: HistoryObserveOptions = {}): () => void {
+  observe(
+    observer: (page: HistoryPage<Change>) => void,
+    options: HistoryObserveOptions = {},
+  ): () => void {
     checks.type('observer', observer, 'function');
     const store = this.#ring;
     const selection = checkSelection(checks.object('options', options));
     const environment = options.onError ? environmentOf(store, options) : this.#environment;
     const stopped = new AbortController();
     void withSignals([stopped.signal, this.#closed.signal, leftSignal(store)], signal =>
-      follow({ store, environment, signal, ...selection }, guarded(environment, observer)),
+      follow(
+        { store, environment, signal, ...selection },
+        guarded(environment, observer as (page: HistoryPage) => void),
+      ),
     );
-    return () => stopped.abort();
+    const stopLogout = onLogout(store, error => {
+      if (options.onError) environment.reportError(error);
+    });
+    return () => {
+      stopLogout();
+      stopped.abort();
+    };
   }
 
   /**

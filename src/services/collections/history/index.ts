@@ -1,6 +1,7 @@
 export { history, type History } from './history.ts';
 export { RevertError } from './revert-error.ts';
 export type {
+  ChangeOf,
   HistoryChange,
   HistoryEntry,
   HistoryObserveOptions,

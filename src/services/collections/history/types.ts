@@ -1,5 +1,6 @@
 import type { Value } from '../../../index.ts';
 import type { WaitOptions } from '../../../kit/waiting.ts';
+import type { Collection } from '../collection.ts';
 import type { RowId } from '../model/index-entry.ts';
 import type { BackgroundOptions } from '../support/environment.ts';
 
@@ -35,8 +36,26 @@ export interface HistoryChange {
   readonly isCascade: boolean;
 }
 
+/**
+ * The changes of these collections, by their names: `ChangeOf<{ bills: typeof bills }>`. A check of `collection` selects
+ * the type of the row. Nothing is checked at run time, and an old entry may have the fields of an earlier schema.
+ */
+export type ChangeOf<Collections> = {
+  [Name in keyof Collections & string]: Collections[Name] extends Collection<
+    infer Row,
+    infer _Input
+  >
+    ? HistoryChange & {
+        readonly collection: Name;
+        readonly before: Readonly<Partial<Row>>;
+        readonly after: Readonly<Partial<Row>>;
+        readonly unchanged: Readonly<Partial<Row>>;
+      }
+    : never;
+}[keyof Collections & string];
+
 /** One committed edit. An import, an `insertAll` or the deletion of a query is one edit, however often it commits. */
-export interface HistoryEntry {
+export interface HistoryEntry<Change extends HistoryChange = HistoryChange> {
   /** Later edits have greater ids. An edit with several commits has the place of its first one. */
   readonly id: string;
   /** Empty if the page has named none. For a client's edit, the id of its person. */
@@ -50,7 +69,7 @@ export interface HistoryEntry {
   /** Set if this is the revert of a large import, and has not taken all of it back. Reverting the import again does the rest. */
   readonly isPartial?: true;
   /** One for each row. Those of cascades come last. */
-  readonly changes: readonly HistoryChange[];
+  readonly changes: readonly Change[];
   /** The number of changed rows. An entry that was shortened for room lists only some of them, without their values. */
   readonly rowCount: number;
   /** False if the entry was shortened, or one of its rows was erased. */
@@ -58,8 +77,8 @@ export interface HistoryEntry {
 }
 
 /** Entries, newest first. */
-export interface HistoryPage {
-  readonly entries: readonly HistoryEntry[];
+export interface HistoryPage<Change extends HistoryChange = HistoryChange> {
+  readonly entries: readonly HistoryEntry<Change>[];
   /** The cursor to pass as `after` for the next page; null on the last page. */
   readonly end: string | null;
   /**

@@ -1,3 +1,4 @@
+import { imported } from '../../../kit/errors.ts';
 import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { trackWrite } from '../../../kit/writes.ts';
 import type { Collection } from '../collection.ts';
@@ -16,7 +17,7 @@ export async function importFile<Row, Input>(
   reportOutsideWrite('importFile');
   return trackWrite(contexts.get(collection)?.store, async () => {
     const environment = environmentOfCollection(collection);
-    const { importRows } = await environment.external(import('./import-file.ts'));
+    const { importRows } = await environment.external(imported(import('./import-file.ts')));
     return importRows(collection, content, options);
   });
 }
@@ -37,6 +38,6 @@ export async function exportFile<Row, Input>(
   options: ExportFileOptions,
 ): Promise<Blob> {
   const environment = environmentOfCollection(collection);
-  const { exportRows } = await environment.external(import('./export-file.ts'));
+  const { exportRows } = await environment.external(imported(import('./export-file.ts')));
   return exportRows(collection, options);
 }

@@ -1,5 +1,6 @@
 import { codeOf } from '../../../kit/errors.ts';
 import { guarded } from '../../../kit/listeners.ts';
+import { logoutOf, onLogout } from '../../../kit/logout.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import { copyOf } from '../local/offline/copy/local-rows.ts';
@@ -11,7 +12,7 @@ import type { Outcome, RowContext, Rows } from '../support/backend.ts';
 import { warnOnce } from '../support/field-warnings.ts';
 import { readSize, rowOrderOf } from '../support/query-steps.ts';
 import type { ObserveRowsOptions, QueryOptions, RowsDetails } from '../support/query-types.ts';
-import { untilLeft } from '../support/store.ts';
+import { asRing, untilLeft } from '../support/store.ts';
 import { LiveReads } from './live-reads.ts';
 import { shareRows } from './rows-in-memory.ts';
 
@@ -27,8 +28,13 @@ export interface ObservedRows {
 
 export type QueryObserver = (rows: readonly StoredRow[], details: RowsDetails) => void;
 
-/** Not part of the API. A view that has drawn `firstPage` needs writes drawn on it before the first reading ends. */
-export type ViewOptions = ObserveRowsOptions & { readonly firstPage?: RowPage | undefined };
+/** Not part of the API. */
+export type ViewOptions = ObserveRowsOptions & {
+  /** A view that has drawn this page needs writes drawn on it before the first reading ends. */
+  readonly firstPage?: RowPage | undefined;
+  /** Called instead of the observer after `Tabring.forget`. An empty list would tell other observers that rows were deleted. */
+  readonly onLogout?: (error: Error) => void;
+};
 
 /** Implements `Query.observe` on the engine of live functions, with one read. */
 export function observeQuery(
@@ -42,6 +48,11 @@ export function observeQuery(
   const size = readSize(options.size);
   rowOrderOf(context, query); // Throws if no index serves the query.
   if (signal?.aborted) return () => {};
+
+  const ring = asRing(store);
+  const stopLogout = options.onLogout && onLogout(ring, guarded(environment, options.onLogout));
+  if (stopLogout && logoutOf(ring)) return stopLogout;
+
   // Neither a writer nor another view must see an error of the observer.
   const tell = guarded(environment, observer);
   const fail = guarded(environment, options.onError ?? (error => environment.reportError(error)));
@@ -108,6 +119,7 @@ export function observeQuery(
     });
   });
   const end = (): void => {
+    stopLogout?.();
     stopClearing();
     stop();
   };

@@ -1,3 +1,4 @@
+import { logoutOf } from '../../../kit/logout.ts';
 import { copyOf } from '../local/offline/copy/local-rows.ts';
 import { loadedEngine } from '../local/offline/on-demand.ts';
 import { PendingView } from '../local/pending-writes.ts';
@@ -8,7 +9,7 @@ import type { RowContext } from '../support/backend.ts';
 import { unlessOutdated } from '../support/latest-version.ts';
 import { readSize, rowOrderOf } from '../support/query-steps.ts';
 import type { QueryOptions } from '../support/query-types.ts';
-import { perStore } from '../support/store.ts';
+import { asRing, perStore } from '../support/store.ts';
 import type { OrderedRead } from './table-watch.ts';
 
 /* The rows that a new view can show in its first frame: those of an offline copy, or of another view of its query. */
@@ -45,6 +46,7 @@ export function peekRows(
   size?: number,
 ): RowPage | undefined {
   if (remoteOf(context.store)?.forgotten.aborted) return undefined;
+  if (logoutOf(asRing(context.store))) return undefined;
   try {
     const order = rowOrderOf(context, query);
     const window = { size: readSize(size) };

@@ -1,4 +1,5 @@
 import type { Value } from '../../../index.ts';
+import { imported } from '../../../kit/errors.ts';
 import { invalid } from '../model/errors.ts';
 import { contexts, environmentOfCollection } from '../support/backend.ts';
 
@@ -28,6 +29,6 @@ export async function sql<Row extends object = Record<string, Value>>(
   // The caller may change its arrays while the engine loads.
   const copies = values.map(value => (Array.isArray(value) ? [...(value as unknown[])] : value));
   const table = values.find(value => contexts.has(value as object));
-  const { runQuery } = await environmentOfCollection(table).external(import('./run.ts'));
+  const { runQuery } = await environmentOfCollection(table).external(imported(import('./run.ts')));
   return (await runQuery(strings, copies)) as Row[];
 }

@@ -1,4 +1,4 @@
-import { throwImportFailure } from '../../../kit/errors.ts';
+import { imported } from '../../../kit/errors.ts';
 import { environmentOf } from './environment.ts';
 import type { PartitionStore } from './store.ts';
 
@@ -13,7 +13,7 @@ export function onDemand<Module>(
   return store => {
     let loading = loadings.get(store);
     if (!loading) {
-      loading = environmentOf(store).external(load().catch(throwImportFailure));
+      loading = environmentOf(store).external(imported(load()));
       loadings.set(store, loading);
       loading.catch(() => loadings.delete(store)); // The callers get the error.
     }

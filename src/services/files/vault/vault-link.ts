@@ -1,5 +1,5 @@
 import type { Tabring, VaultFiles } from '../../../index.ts';
-import { ProblemEvent, throwImportFailure } from '../../../kit/errors.ts';
+import { imported, ProblemEvent } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
 import type { SharedTime } from '../../../kit/time/index.ts';
 import { onAbort } from '../../../kit/waiting.ts';
@@ -43,11 +43,11 @@ export class VaultLink implements VaultPort {
     const parts = this.#parts;
     const { environment, vaultFiles } = this.#ring;
     if (!parts || !vaultFiles) return null;
-    return (this.#loading ??= environment.external(import('./vault-copies.ts')).then(
+    return (this.#loading ??= environment.external(imported(import('./vault-copies.ts'))).then(
       ({ VaultCopies }) => (this.loaded = new VaultCopies(...parts, this.#access)),
       (error: unknown) => {
         this.#loading = null;
-        return throwImportFailure(error);
+        throw error;
       },
     ));
   }

@@ -1,3 +1,4 @@
+import { imported } from '../../../kit/errors.ts';
 import { asService, reportOutsideWrite } from '../../../kit/transactions.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import { trackWrite } from '../../../kit/writes.ts';
@@ -62,7 +63,7 @@ export class QueueJobs implements RepeatingJobs {
   }
 
   #load(): Promise<typeof JobStore> {
-    return this.#definition.ring.environment.external(import('./job-store.ts'));
+    return this.#definition.ring.environment.external(imported(import('./job-store.ts')));
   }
 }
 
@@ -70,7 +71,9 @@ export class QueueJobs implements RepeatingJobs {
 export async function runJobs(ports: TimekeeperPorts): Promise<void> {
   const { environment } = ports.sender.definition.ring;
   while (!ports.signal.aborted) {
-    const loaded = await environment.external(import('./timekeeper.ts')).catch(ports.onError);
+    const loaded = await environment
+      .external(imported(import('./timekeeper.ts')))
+      .catch(ports.onError);
     if (loaded) return new loaded.Timekeeper(ports).run();
     await sleep(environment, RELOAD_MS, ports.signal);
   }

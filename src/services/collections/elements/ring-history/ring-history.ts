@@ -3,10 +3,18 @@ import { property } from 'lit/decorators.js';
 import { repeat } from 'lit/directives/repeat.js';
 import { controls, customElement, theme } from '../../../../elements/index.ts';
 import { BaseElement } from '../../../../elements/shared/base-element.ts';
+import { renderLogout } from '../../../../elements/shared/render-logout.ts';
 import { historyTexts } from '../../../../elements/texts/history.ts';
+import { LOGOUT_TEXTS } from '../../../../elements/texts/logout.ts';
 import { Translator } from '../../../../elements/texts/translator.ts';
 import { codeOf } from '../../../../kit/errors.ts';
-import type { History, HistoryEntry, HistoryPage, HistoryRow } from '../../history/index.ts';
+import type {
+  History,
+  HistoryChange,
+  HistoryEntry,
+  HistoryPage,
+  HistoryRow,
+} from '../../history/index.ts';
 import { styles } from './ring-history.styles.ts';
 import { authorOf, describeEntry, describeFailure, describeRefusal } from './words.ts';
 
@@ -16,8 +24,11 @@ const SIZE_MAX = 100_000;
 /** A first page that takes longer mostly waits for a connection. */
 const WAITING_MS = 4_000;
 
-/** Describes an entry to the user, as text or as a Lit template. Undefined gives the default. */
-export type DescribeEntry = (entry: HistoryEntry) => string | TemplateResult | undefined;
+/** Describes an entry to the user, as text or as a Lit template. Undefined gives the default. See `ChangeOf` for `Change`. */
+export type DescribeEntry<Change extends HistoryChange = HistoryChange> = {
+  // As a method, it lets the element take a function for a narrower type of changes.
+  describe(entry: HistoryEntry<Change>): string | TemplateResult | undefined;
+}['describe'];
 
 /** How a press of an entry's button has ended. */
 type Attempt = 'running' | 'nothing' | { readonly error: unknown };
@@ -50,6 +61,7 @@ export class RingHistory extends BaseElement {
   @property({ attribute: false }) describe: DescribeEntry | undefined;
 
   readonly #words = new Translator(this, historyTexts);
+  readonly #logoutWords = new Translator(this, LOGOUT_TEXTS);
   readonly #attempts = new Map<string, Attempt>();
   /** What is observed. `key` names the row, because a framework passes a new object with each render. */
   #followed: { history: History; key: string; size: number; stop(): void } | undefined;
@@ -87,6 +99,7 @@ export class RingHistory extends BaseElement {
   protected override render(): TemplateResult | typeof nothing {
     const words = this.#words;
     const page = this.#page;
+    if (codeOf(this.#failure?.error) === 'forgotten') return renderLogout(this.#logoutWords);
     if (this.#failure) return this.#renderNotice(describeFailure(this.#failure.error, words));
     if (!this.#followed) return nothing;
     const dropped = this.#renderDropped(page);

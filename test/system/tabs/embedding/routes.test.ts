@@ -1,0 +1,117 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { blocksOf } from '../../../project/documentation/pages.ts';
+import { withBrowser, type Tab, type TabBrowser } from '../harness.ts';
+import type { Routes } from '../pages/routes.ts';
+
+const PAGE = '/test/system/tabs/pages/routes.html';
+
+function go(tab: Tab, route: Parameters<Routes['go']>[0]): Promise<void> {
+  return tab.evaluate(given => window.routes.go(given), route);
+}
+
+function sees(tab: Tab, text: string): Promise<unknown> {
+  return tab.waitFor(wanted => document.querySelector('main')?.textContent === wanted, {
+    arg: text,
+  });
+}
+
+async function openList(browser: TabBrowser): Promise<Tab> {
+  const tab = await browser.openTab(PAGE);
+  await go(tab, {});
+  await sees(tab, '0 likes, bills: ');
+  await tab.evaluate(async () => {
+    await window.routes.bills!.insert({ id: 'a', title: 'Dentist' });
+  });
+  await sees(tab, '0 likes, bills: Dentist');
+  return tab;
+}
+
+describe('a React page with routes', () => {
+  it('drops the rows at a logout in another tab, and no open tab joins again before it is reloaded', () =>
+    withBrowser({}, async browser => {
+      const list = await openList(browser);
+      const neverJoined = await browser.openTab(PAGE);
+      const settings = await browser.openTab(PAGE);
+
+      await settings.evaluate(() => window.routes.logOut());
+      await sees(list, 'error: forgotten');
+
+      await go(list, null);
+      await sees(list, 'settings');
+      for (const tab of [list, neverJoined]) {
+        await go(tab, {});
+        await sees(tab, 'error: forgotten');
+      }
+      const stored = await list.evaluate(async () => [
+        ...(await indexedDB.databases()).map(({ name }) => name),
+        ...Object.keys(localStorage),
+      ]);
+      assert.deepEqual(stored, []);
+
+      await list.page.reload();
+      await go(list, {});
+      await sees(list, '0 likes, bills: ');
+    }));
+
+  it('goes on when a route returns from <Activity> after its ring has closed', () =>
+    withBrowser({}, async browser => {
+      const tab = await openList(browser);
+      await go(tab, { mode: 'hidden' });
+      await tab.waitFor(() => window.routes.ring!.status === 'left');
+
+      await go(tab, { mode: 'visible' });
+      await tab.waitFor(() => window.routes.ring!.status !== 'left');
+      await tab.evaluate(() => window.routes.ring!.put('likes', 7));
+      await sees(tab, '7 likes, bills: Dentist');
+      assert.deepEqual(tab.errors, []);
+    }));
+
+  it('searches in a tunnel, says why other code is missing, and loads that code afterwards', () =>
+    withBrowser({}, async browser => {
+      const { context } = browser;
+      const fetched = context.waitForEvent('request', request =>
+        request.url().includes('/search-index-'),
+      );
+      const tab = await openList(browser);
+      // The page has asked for the file by itself. This waits for the files that it imports.
+      await tab.page.evaluate(`import('${(await fetched).url()}').then(() => {})`);
+      await tab.evaluate(() => window.routes.bills!.ready());
+
+      await context.setOffline(true);
+      const outcome = await tab.evaluate(async () => {
+        const { bills, sql } = window.routes;
+        const { hits } = await bills!.search('dentist');
+        const code = await sql`SELECT * FROM ${bills}`.catch(
+          (error: { code?: string }) => error.code,
+        );
+        return { titles: hits.map(({ row }) => row.title), code };
+      });
+      assert.deepEqual(outcome, { titles: ['Dentist'], code: 'unreachable' });
+
+      await go(tab, { hasGrants: true });
+      await sees(tab, '0 likes, bills: Dentist, grants: unreachable');
+      await context.setOffline(false);
+      await sees(tab, '0 likes, bills: Dentist, grants: open');
+    }));
+
+  it("starts with the manual's code in an app's own browser, which has no service workers", () =>
+    withBrowser({}, async browser => {
+      await browser.context.addInitScript('delete Navigator.prototype.serviceWorker');
+      const { page } = await browser.openTab(PAGE);
+      const blocks = ['docs/build/offline-page.md', 'docs/operate/upgrading.md']
+        .flatMap(file => blocksOf(file))
+        .filter(block => block.includes('navigator.serviceWorker'));
+      assert.equal(blocks.length, 2);
+
+      for (const block of blocks) {
+        // The ring calls its listeners, because they must work there too.
+        await page.evaluate(`(async () => {
+          const calls = [];
+          const ring = { on: (type, listener) => calls.push(listener()) };
+          ${block}
+          await Promise.all(calls);
+        })()`);
+      }
+    }));
+});
