@@ -9,7 +9,8 @@ import { temporaryFolder } from '../../../support/runner/built.ts';
 import { buildPackage, DIST } from '../../../support/runner/package.ts';
 import { TabBrowser } from '../harness.ts';
 
-const [writeWorker = '', register = ''] = blocksOf('docs/build/offline-page.md');
+// The first block is the configuration of Vite, which the expenses example tests.
+const [, writeWorker = '', register = ''] = blocksOf('docs/build/offline-page.md');
 
 /** Only the second visit loads tabring, so the worker must have stored a file that was never used. */
 const PAGE = `<!doctype html><link rel="icon" href="data:,"><body><script type="module">

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { blocksOf } from '../../../project/documentation/pages.ts';
+import { BLOCKS } from '../../../project/documentation/pages.ts';
 import { withBrowser, type Tab, type TabBrowser } from '../harness.ts';
 import type { Routes } from '../pages/routes.ts';
 
@@ -99,17 +99,15 @@ describe('a React page with routes', () => {
     withBrowser({}, async browser => {
       await browser.context.addInitScript('delete Navigator.prototype.serviceWorker');
       const { page } = await browser.openTab(PAGE);
-      const blocks = ['docs/build/offline-page.md', 'docs/operate/upgrading.md']
-        .flatMap(file => blocksOf(file))
-        .filter(block => block.includes('navigator.serviceWorker'));
-      assert.equal(blocks.length, 2);
+      const blocks = BLOCKS.filter(({ code }) => code.includes('navigator.serviceWorker'));
+      assert.notEqual(blocks.length, 0);
 
-      for (const block of blocks) {
+      for (const { code } of blocks) {
         // The ring calls its listeners, because they must work there too.
         await page.evaluate(`(async () => {
           const calls = [];
           const ring = { on: (type, listener) => calls.push(listener()) };
-          ${block}
+          ${code}
           await Promise.all(calls);
         })()`);
       }
