@@ -25,7 +25,7 @@ import { until, untilEqual } from '../services/collections/tasks.ts';
 type Bill = { id: string; title: string };
 
 class Diary extends RingObject<{ text: string }> {
-  static override type = 'diary';
+  static type = 'diary';
   static create(): { text: string } {
     return { text: 'dear' };
   }
