@@ -32,6 +32,17 @@ const useCommitEffect = typeof document === 'undefined' ? useEffect : useLayoutE
  * options are not known.
  *
  * It never gives a closed ring. After the ring's end, `ring` is null and `error` says why, such as `forgotten`.
+ *
+ * @example
+ * ```tsx
+ * import { useRing } from 'tabring/react';
+ *
+ * function App() {
+ *   const { ring, error } = useRing({ network: 'my-app', signaling: '/signaling' });
+ *   if (error) return <p>{error.message}</p>;
+ *   return <p>{ring ? 'Ready' : 'Joining…'}</p>;
+ * }
+ * ```
  */
 export function useRing(given: JoinOptions | null | undefined): RingState {
   const store = useStableStore(given?.store, given ? keyOf({ ...given, store: undefined }) : '');
