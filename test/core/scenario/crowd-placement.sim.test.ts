@@ -201,13 +201,50 @@ describe('the lone member of a crowd', () => {
   }
 });
 
+describe('a crowd above the limit of members for a meeting', () => {
+  const join = { ...JOIN, config: { compactMembersMax: 8 } };
+
+  it('becomes compact once it is seen as a crowd, because each spread slot can be lost by itself', () =>
+    meet(
+      async m => {
+        await m.begin('ABCDEFGHIJK');
+        assert.equal(m.placements('ABCDEFGHIJK'), 'spread');
+
+        await replace(m, 'BCDE', 'WXYZ');
+        await m.until(() => m.placements('AFGHIJKWXYZ') === 'compact', 30_000);
+        await m.expectData('Z');
+      },
+      { ...OPTIONS, slotCount: 16, join },
+    ));
+
+  it('is spread beside a tab of release 0.8.0, which does not count that far', () =>
+    meet(
+      async m => {
+        await beginCrowd(m, 'BCD');
+        await m.begin('EFGHI');
+        assert.equal(m.placements('ABCDEFGHIYZ'), 'compact');
+
+        await m.begin('o');
+        assert.equal(m.placements('ABCDEFGHIYZo'), 'spread');
+      },
+      {
+        ...OPTIONS,
+        join,
+        coreOf: olderCores('944252e0', ({ profile }) => profile.browser === 'o'),
+      },
+    ));
+});
+
 describe('a crowd that has outgrown compact placement', () => {
   const others = 'BCDEFGHIJKLMNOPQRSTUVWX';
-  const join = { ...JOIN, config: { compactMembersMax: others.length + 3 } };
+  const join = { ...JOIN, config: { compactMembersMax: (others.length + 3) / 2 } };
 
   /** Returns the names of the owners of a slot, the senior last. */
   async function spread(m: Meeting): Promise<string[]> {
-    await beginCrowd(m, others);
+    await beginCrowd(m, others.slice(0, 8));
+    await m.begin(others.slice(8));
+    assert.equal(m.placements('AZX'), 'compact');
+
     await m.arrive('z');
     await m.sim.sleep(30_000);
     assert.equal(m.placements('AZz'), 'spread');
