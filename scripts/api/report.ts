@@ -127,7 +127,7 @@ export function apiReport(typesFolder: string): string {
   try {
     const types = join(folder, 'dist/types');
     cpSync(typesFolder, types, { recursive: true });
-    symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
+    symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'), 'junction');
     const entries = entryFiles();
     const config = join(folder, 'tsconfig.json');
     const compilerOptions = { module: 'preserve', types: [] };

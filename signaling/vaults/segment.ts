@@ -98,7 +98,7 @@ export class Segment {
         await file.appendFile(framed);
         if (isDurable) await file.datasync();
       } catch (error) {
-        await file.truncate(this.#bytes);
+        await this.#cutBack(before);
         throw error;
       }
       // A write to a file that was deleted meanwhile succeeds, so the path is checked afterwards.
@@ -112,6 +112,14 @@ export class Segment {
   async sync(): Promise<void> {
     if (!(await this.isUnchanged())) throw changed();
     await withFile(this.path, 'r+', file => file.datasync());
+  }
+
+  /** Removes what a failed append has written. Windows cannot truncate through a handle that appends. */
+  async #cutBack({ ino, size }: Stats): Promise<void> {
+    await withFile(this.path, 'r+', async file => {
+      // The path may lead to another file by now, such as the copy of a server that has taken the folder over.
+      if ((await file.stat()).ino === ino) await file.truncate(size);
+    });
   }
 
   #count(record: Uint8Array): void {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdirSync, rmSync, statSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, statSync, symlinkSync, unlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { request, type IncomingMessage } from 'node:http';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -36,14 +36,16 @@ const FILES = {
   'two/index.html': 'the next',
   outside: 'private',
 };
-const LINKS = {
+const FOLDER_LINKS = {
   site: 'one',
   data: 'one/vaults',
+  'one/to-vaults': 'one/vaults',
+  'one/up': '.',
+};
+const FILE_LINKS = {
   'one/script.js': 'assets/app-Bx3_k9aQ.js',
   'one/to-env': '.env',
-  'one/to-vaults': 'vaults',
   'one/to-outside': '../outside',
-  'one/up': '..',
   'one/loop': 'loop',
 };
 
@@ -62,7 +64,17 @@ describe('--site', () => {
       writeFileSync(join(home, name), text);
       utimesSync(join(home, name), 1, 1);
     }
-    for (const [name, target] of Object.entries(LINKS)) symlinkSync(target, join(home, name));
+    for (const [name, target] of Object.entries(FOLDER_LINKS)) {
+      symlinkSync(join(home, target), join(home, name), 'junction');
+    }
+    try {
+      for (const [name, target] of Object.entries(FILE_LINKS))
+        symlinkSync(target, join(home, name));
+    } catch (error) {
+      // Windows lets every user create junctions, but links to files need a special right.
+      if ((error as NodeJS.ErrnoException).code !== 'EPERM') throw error;
+      writeFileSync(join(home, 'one/script.js'), SCRIPT);
+    }
     server = await startSignaling({ port: 0, site: await openSite(options) });
   });
 
@@ -192,8 +204,8 @@ describe('--site', () => {
     }
     const known = { 'if-none-match': (await get('/')).headers.etag };
     assert.equal((await get('/', known)).status, 304);
-    rmSync(options.folder);
-    symlinkSync('two', options.folder);
+    unlinkSync(options.folder);
+    symlinkSync(join(home, 'two'), options.folder, 'junction');
     utimesSync(join(home, 'two/index.html'), 1, 1); // The size and the time of the former page.
     assert.equal((await get('/', known)).text, 'the next');
   });

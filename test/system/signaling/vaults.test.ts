@@ -211,6 +211,31 @@ describe("a vault's files", () => {
     assert.equal((await request(`${server.url}/health`)).status, 200);
   });
 
+  test('are cut back after a failed write on Windows, where a handle that appends cannot truncate', async ({
+    t,
+    tab,
+    errors,
+    segment,
+  }) => {
+    const appending = new WeakSet<object>();
+    const { appendFile, truncate } = FILE;
+    t.mock.method(FILE, 'appendFile', function (this: typeof FILE, data: Uint8Array) {
+      appending.add(this);
+      return appendFile.call(this, data);
+    });
+    t.mock.method(FILE, 'truncate', function (this: typeof FILE, size: number) {
+      const refusal = Object.assign(new Error('not permitted'), { code: 'EPERM' });
+      return appending.has(this) ? Promise.reject(refusal) : truncate.call(this, size);
+    });
+    const error = Object.assign(new Error('no space'), { code: 'ENOSPC' });
+    t.mock.method(FILE, 'datasync', () => Promise.reject(error), { times: 1 });
+    const { size } = fs.statSync(segment(5));
+
+    await assert.rejects(tab.append(7, NEXT), { code: 'failed', message: /ENOSPC/ });
+    assert.deepEqual(errors.splice(0), [error]);
+    assert.equal(fs.statSync(segment(5)).size, size);
+  });
+
   test("contain neither the token nor the network's name", async ({ folder }) => {
     const files = fs
       .readdirSync(folder)
