@@ -7,7 +7,7 @@ import type { SimulatedPeer } from './peer-run.ts';
 /** The delay of a broadcast channel, and of a lock that passes to another tab. */
 const PASS_MS = 1;
 
-/** A tab that waits for the lock takes it from a holder that has been suspended for this long, as `OutboxLock` does. */
+/** A tab that waits for the lock takes it from a holder that has been suspended for this long, as `WatchedLock` does. */
 const SILENT_MS = 2_500;
 
 type LockRequest = {

@@ -3,6 +3,9 @@
  *
  * Each tab has one. A sync access handle is exclusive and takes milliseconds to open, so a worker opens it under a Web
  * Lock and keeps it for a turn: a second, or 50 ms if the worker of another tab has announced that it is waiting.
+ *
+ * A tab that is suspended during its turn keeps the handle, and nothing can take that away. A waiting worker then reads
+ * without a handle, and its other calls fail in the end.
  */
 
 export type Request =
@@ -49,6 +52,10 @@ type OpenBlob = {
 
 const TURN_MS = 1_000;
 const CONTESTED_TURN_MS = 50;
+/** The wait for a turn is counted in steps and not timed, because this worker may be suspended too. */
+const WAIT_STEP_MS = 250;
+const READ_STEPS_MAX = 6;
+const WRITE_STEPS_MAX = 80;
 const OPEN_ATTEMPTS = 100;
 const PROBE_STEP = 2 ** 22;
 // The second is WebKit's name for a file whose handle is open.
@@ -163,11 +170,48 @@ async function takeTurn(blob: OpenBlob): Promise<void> {
   blob.isWanted = false;
 }
 
+// A piece is read only after it has been flushed, so the file has it, whoever holds the handle.
+async function runWithoutTurn(request: BlobRequest): Promise<Uint8Array> {
+  if (request.type !== 'read') {
+    throw new DOMException('a suspended tab of this browser is using the file', 'TimeoutError');
+  }
+  const file = await (await folder.getFileHandle(request.name)).getFile();
+  return new Uint8Array(await file.slice(request.at, request.at + request.length).arrayBuffer());
+}
+
+/** Answers the requests that have waited too long, in their order, until the signal says that the wait is over. */
+async function answerOverdue(blob: OpenBlob, signal: AbortSignal): Promise<void> {
+  let endPause = (): void => {};
+  signal.addEventListener('abort', () => endPause());
+
+  for (let stepCount = 0; !signal.aborted;) {
+    const [request] = blob.queue;
+    if (request && stepCount >= (request.type === 'read' ? READ_STEPS_MAX : WRITE_STEPS_MAX)) {
+      blob.queue.shift();
+      await answer(request, () => runWithoutTurn(request));
+      continue;
+    }
+
+    await new Promise<void>(resolve => {
+      endPause = resolve;
+      if (request) setTimeout(resolve, WAIT_STEP_MS);
+      else blob.wake = resolve;
+    });
+    if (request) stepCount++;
+  }
+}
+
 async function drain(blob: OpenBlob): Promise<void> {
   while (blob.queue.length > 0) {
-    const turn = navigator.locks.request(folder.name + '/' + blob.name, () => takeTurn(blob));
+    const waiting = new AbortController();
+    const overdue = answerOverdue(blob, waiting.signal);
+    const turn = navigator.locks.request(folder.name + '/' + blob.name, async () => {
+      waiting.abort();
+      await overdue;
+      if (blob.queue.length > 0) await takeTurn(blob);
+    });
     channel.postMessage(blob.name);
-    await turn;
+    await turn.finally(() => waiting.abort());
   }
   blobs.delete(blob.name);
 }

@@ -6,6 +6,7 @@ import { hasPiece, PIECE_BYTES, pieceBytesOf } from './disk.ts';
 import type { Disk, DiskFile, DiskUsage, Draft, NewFile, Retention } from './disk.ts';
 import { checkPiece, emptyFile, raised, withPieces } from './file-state.ts';
 import { GroupCommit } from './group-commit.ts';
+import { Passes } from './passes.ts';
 import type { DiskParts, Space } from './space.ts';
 
 /** The time of use is stored with this precision, so that most reads write nothing. */
@@ -22,6 +23,7 @@ export class BrowserDisk implements Disk {
   readonly #parts: DiskParts;
   readonly #space: Space;
   readonly #commits: GroupCommit;
+  readonly #passes: Passes;
 
   constructor(id: string, parts: DiskParts, space: Space) {
     this.id = id;
@@ -29,6 +31,7 @@ export class BrowserDisk implements Disk {
     this.#parts = parts;
     this.#space = space;
     this.#commits = new GroupCommit(parts);
+    this.#passes = new Passes(parts, call => this.#run(call));
   }
 
   file(id: string): DiskFile | undefined {
@@ -124,22 +127,29 @@ export class BrowserDisk implements Disk {
 
   retain(id: string, retention: Retention): Promise<void> {
     return this.#run(async () => {
+      const options =
+        retention === 'kept' ? { isDurable: true } : await this.#passes.conditionFor(id);
+      if (!options) return;
+
       const { entry } = await this.#parts.catalog.change(
         id,
         stored => stored && { ...stored, retention },
-        { isDurable: retention === 'kept' },
+        options,
       );
       if (!entry) throw notFound(id);
     });
   }
 
   remove(id: string): Promise<void> {
-    return this.#run(async () => void (await this.#space.remove(id)));
+    return this.#run(async () => {
+      const condition = await this.#passes.conditionFor(id);
+      if (condition) await this.#space.remove(id, condition);
+    });
   }
 
   use(id: string): () => void {
     const { locks, lifetime } = this.#parts;
-    const unlock = locks.hold(`use/${id}`, () => this.#touch(id), 'shared');
+    const unlock = locks.hold(`use/${id}`, () => this.#touch(id), { type: 'share' });
     return lifetime.until(unlock);
   }
 
@@ -155,11 +165,10 @@ export class BrowserDisk implements Disk {
     return this.#run(() => this.#parts.catalog.writeNote(value));
   }
 
-  exclusive<T>(name: string, work: () => Promise<T>): Promise<T> {
-    return this.#parts.lifetime.exclusive(name, async () => {
-      await this.#run(() => this.#parts.catalog.refresh(name));
-      return work();
-    });
+  exclusive<T>(name: string, work: () => Promise<T>, { isAdvisory = false } = {}): Promise<T> {
+    const inTurn = (isHeld: boolean): Promise<T> =>
+      isAdvisory ? work() : this.#passes.during(name, isHeld, work);
+    return this.#parts.lifetime.exclusive(name, inTurn, isAdvisory);
   }
 
   serve(start: (signal: AbortSignal) => void): () => void {

@@ -16,6 +16,12 @@ export interface Contents {
   readonly piece?: Uint8Array | undefined;
 }
 
+export interface ChangeOptions extends Contents {
+  readonly isDurable?: boolean;
+  /** Nothing changes unless this is still the file's count of passes. See `Passes`. */
+  readonly passCount?: number;
+}
+
 /** The entry of a file before and after a change. */
 export interface Change {
   readonly former: Entry | undefined;
@@ -26,10 +32,13 @@ interface Schema extends DBSchema {
   entries: { key: string; value: unknown; indexes: { blob: string } };
   manifests: { key: string; value: Uint8Array };
   pieces: { key: string; value: Uint8Array };
-  facts: { key: 'id' | 'note'; value: unknown };
+  facts: { key: 'id' | 'note' | `passes/${string}`; value: unknown };
 }
 
 type Database = IDBPDatabase<Schema>;
+
+const FILE_STORES = ['entries', 'manifests', 'pieces'] as const;
+const STORES = [...FILE_STORES, 'facts'] as const;
 
 const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const ENTRY = v.object({
@@ -45,6 +54,10 @@ const ENTRY = v.object({
 /** A damaged entry counts as absent, so that its file is fetched anew. */
 function entryOf(stored: unknown): Entry | undefined {
   return v.is(ENTRY, stored) ? stored : undefined;
+}
+
+function countOf(stored: unknown): number {
+  return v.is(COUNT, stored) ? stored : 0;
 }
 
 /** The files of a disk in IndexedDB, with a copy of their entries in memory that follows the changes of all tabs. */
@@ -109,21 +122,24 @@ export class Catalog {
   change(
     id: string,
     update: (former: Entry | undefined) => Entry | undefined,
-    { manifest, piece, isDurable = false }: Contents & { readonly isDurable?: boolean } = {},
+    { manifest, piece, isDurable = false, passCount }: ChangeOptions = {},
   ): Promise<Change> {
     let mayHaveCommitted = false;
     const transact = (database: Database): Promise<[Change, void]> => {
-      const tx = database.transaction(['entries', 'manifests', 'pieces'], 'readwrite', {
+      const tx = database.transaction(STORES, 'readwrite', {
         durability: isDurable ? 'strict' : 'relaxed',
       });
       const write = async (): Promise<Change> => {
         const former = entryOf(await tx.objectStore('entries').get(id));
-        const entry = update(former);
+        const isPassed =
+          passCount !== undefined &&
+          passCount !== countOf(await tx.objectStore('facts').get(`passes/${id}`));
+        const entry = isPassed ? former : update(former);
         if (entry === former) return { former, entry };
         mayHaveCommitted = true;
         await Promise.all(
           entry === undefined
-            ? Array.from(tx.objectStoreNames, store => tx.objectStore(store).delete(id))
+            ? FILE_STORES.map(store => tx.objectStore(store).delete(id))
             : [
                 tx.objectStore('entries').put(entry, id),
                 manifest && tx.objectStore('manifests').put(manifest, id),
@@ -157,6 +173,20 @@ export class Catalog {
   async hasBlob(name: string): Promise<boolean> {
     const found = this.#connection.use(database => database.getFromIndex('entries', 'blob', name));
     return entryOf(await found) !== undefined;
+  }
+
+  /** Grows whenever a tab begins or ends to work on the file without its lock. */
+  async passCount(id: string): Promise<number> {
+    return countOf(await this.#connection.use(database => database.get('facts', `passes/${id}`)));
+  }
+
+  async countPass(id: string): Promise<void> {
+    await this.#connection.use(database => {
+      const { store, done } = database.transaction('facts', 'readwrite');
+      const key = `passes/${id}` as const;
+      const raised = store.get(key).then(count => store.put(countOf(count) + 1, key));
+      return Promise.all([raised, done]);
+    });
   }
 
   readNote(): Promise<unknown> {

@@ -105,11 +105,21 @@ export interface Disk {
   readNote(): Promise<unknown>;
   /** Stores one small value. */
   writeNote(value: Value): Promise<void>;
-  /** Runs `work` while no tab runs other work of this name. If the name is a file's id, its state is current. */
-  exclusive<T>(name: string, work: () => Promise<T>): Promise<T>;
+  /**
+   * Runs `work` while no tab runs other work of this name. If the name is a file's id, its state is current.
+   *
+   * It does not wait for a suspended tab. Neither tab's work can then remove that file, or turn it into cache.
+   * `isAdvisory` says that the name is no file's id, and that the lock only saves work.
+   */
+  exclusive<T>(
+    name: string,
+    work: () => Promise<T>,
+    options?: { readonly isAdvisory?: boolean },
+  ): Promise<T>;
   /**
    * Applies to serve the disk to the network. One tab at a time is called. It serves until `signal` fires, which
    * happens when it closes the disk or calls the returned function. Then, or if it dies, the next tab is called.
+   * A visible tab takes over from a suspended one, whose `signal` fires when it wakes up. That tab applies again.
    */
   serve(start: (signal: AbortSignal) => void): () => void;
   /** Ends this tab's access. The content stays. */

@@ -1,8 +1,29 @@
+import type { WatchOptions } from '../../../kit/watched-lock.ts';
 import { closed } from './disk-errors.ts';
 import { SERVE_LOCK } from './names.ts';
 
-/** Requests an exclusive lock among tabs. Returns a function that releases it, or withdraws the request. */
-export type Lock = (name: string, granted: () => void) => () => void;
+/** How a request treats a holder that is suspended. */
+export type LockRule =
+  /** For a lock that only one tab ever requests. */
+  | { readonly type: 'own' }
+  /** The lock is shared, and the holder is no obstacle. */
+  | { readonly type: 'share' }
+  /** The holder keeps the lock, and this tab goes on without it. */
+  | { readonly type: 'pass'; readonly isAdvisory?: boolean }
+  /** This tab takes the lock away. `onLost` is called if another tab does so in turn. */
+  | ({ readonly type: 'take'; readonly onLost?: () => void } & WatchOptions);
+
+/**
+ * Requests a lock among tabs. `isHeld` is false if the tab has passed it. Returns a function that releases it, or
+ * withdraws the request.
+ */
+export type Lock = (name: string, granted: (isHeld: boolean) => void, rule: LockRule) => () => void;
+
+/** A lock that a tab holds, or has passed. */
+export interface Turn {
+  readonly isHeld: boolean;
+  readonly release: () => void;
+}
 
 /** What a tab holds while its disk is open: locks, listeners and drafts. Closing releases all of them. */
 export class Lifetime {
@@ -29,10 +50,10 @@ export class Lifetime {
     return endOnce;
   }
 
-  /** Resolves to the function that releases the lock. Rejects if the disk is closed first. */
-  acquire(name: string): Promise<() => void> {
+  /** Rejects if the disk is closed first. */
+  acquire(name: string, rule: LockRule): Promise<Turn> {
     return new Promise((resolve, reject) => {
-      const unlock = this.#lock(name, () => resolve(release));
+      const unlock = this.#lock(name, isHeld => resolve({ isHeld, release }), rule);
       const release = this.until(() => {
         unlock();
         reject(this.signal.reason);
@@ -41,10 +62,17 @@ export class Lifetime {
   }
 
   /** See `Disk.exclusive`. */
-  async exclusive<T>(name: string, work: () => Promise<T>): Promise<T> {
-    const release = await this.acquire(`exclusive/${name}`);
+  async exclusive<T>(
+    name: string,
+    work: (isHeld: boolean) => Promise<T>,
+    isAdvisory = false,
+  ): Promise<T> {
+    const { isHeld, release } = await this.acquire(`exclusive/${name}`, {
+      type: 'pass',
+      isAdvisory,
+    });
     try {
-      return await work();
+      return await work(isHeld);
     } finally {
       release();
     }
@@ -52,12 +80,24 @@ export class Lifetime {
 
   /** See `Disk.serve`. */
   serve(start: (signal: AbortSignal) => void): () => void {
-    const term = new AbortController();
-    const unlock = this.#lock(SERVE_LOCK, () => start(term.signal));
-    return this.until(() => {
-      term.abort(closed('is no longer served by this tab'));
-      unlock();
-    });
+    let endTerm = (): void => {};
+
+    const apply = (): void => {
+      const term = new AbortController();
+      const onLost = (): void => {
+        endTerm();
+        apply();
+      };
+      const rule = { type: 'take', isStandby: true, onLost } as const;
+      const unlock = this.#lock(SERVE_LOCK, () => start(term.signal), rule);
+      endTerm = () => {
+        term.abort(closed('is no longer served by this tab'));
+        unlock();
+      };
+    };
+
+    apply();
+    return this.until(() => endTerm());
   }
 
   end(reason: Error): void {

@@ -16,7 +16,7 @@ export class MemoryDisk implements Disk {
   constructor(volume: MemoryVolume) {
     this.id = volume.id;
     this.isDurable = volume.isDurable;
-    this.#lifetime = new Lifetime((name, granted) => volume.lock(name, granted));
+    this.#lifetime = new Lifetime((name, granted) => volume.lock(name, () => granted(true)));
     this.signal = this.#lifetime.signal;
     this.#volume = volume;
   }
@@ -118,7 +118,7 @@ export class MemoryDisk implements Disk {
   }
 
   exclusive<T>(name: string, work: () => Promise<T>): Promise<T> {
-    return this.#lifetime.exclusive(name, work);
+    return this.#lifetime.exclusive(name, () => work());
   }
 
   serve(start: (signal: AbortSignal) => void): () => void {

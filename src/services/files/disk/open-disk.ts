@@ -49,8 +49,8 @@ async function openBrowserDisk(
   { environment }: Ring,
   { cacheBytes = 2e9, onError = reportError }: OpenDiskOptions,
 ): Promise<Disk> {
-  const locks = new WebLocks(`${name}/`, onError);
-  const lifetime = new Lifetime((lock, granted) => locks.hold(lock, granted));
+  const locks = new WebLocks(`${name}/`, environment, onError);
+  const lifetime = new Lifetime((lock, granted, rule) => locks.hold(lock, granted, rule));
   try {
     const blobs = await BlobStore.open(name);
     lifetime.until(() => blobs.close(closed()));

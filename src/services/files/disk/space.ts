@@ -1,5 +1,5 @@
 import type { BlobStore } from './blob-store.ts';
-import type { Catalog, Entry } from './catalog.ts';
+import type { Catalog, ChangeOptions, Entry } from './catalog.ts';
 import { isNamed, noSpace } from './disk-errors.ts';
 import type { DiskUsage } from './disk.ts';
 import { evictionOrder } from './file-state.ts';
@@ -25,6 +25,10 @@ export interface NewBlob {
   release(): void;
 }
 
+interface Removal extends Pick<ChangeOptions, 'passCount'> {
+  readonly isRemovable?: (entry: Entry) => boolean;
+}
+
 /** Allots and reclaims the space of a browser's disk. */
 export class Space {
   readonly #parts: DiskParts;
@@ -45,13 +49,15 @@ export class Space {
 
   async newBlob(): Promise<NewBlob> {
     const name = crypto.randomUUID();
-    return { name, release: await this.#parts.lifetime.acquire(`new/${name}`) };
+    const { release } = await this.#parts.lifetime.acquire(`new/${name}`, { type: 'own' });
+    return { name, release };
   }
 
   /** Makes room for this many bytes, and runs `take` before another tab can get them. Rejects with `no-space`. */
   async allot(bytes: number, take?: () => Promise<void>): Promise<void> {
     const { catalog, lifetime } = this.#parts;
-    const release = await lifetime.acquire('space');
+    // If two tabs count on the same room, the browser refuses one of them.
+    const { release } = await lifetime.acquire('space', { type: 'take', isAdvisory: true });
     try {
       await this.#evict(catalog.bytes.cache - this.#cacheBytesMax);
       let freeBytes = await this.#quota.freeBytes(bytes);
@@ -67,11 +73,13 @@ export class Space {
     }
   }
 
-  /** Removes a file if it meets the condition. Resolves to the bytes that are freed. */
-  async remove(id: string, isRemovable: (entry: Entry) => boolean = () => true): Promise<number> {
+  /** Removes a file if it meets the conditions. Resolves to the bytes that are freed. */
+  async remove(id: string, { isRemovable = () => true, ...options }: Removal): Promise<number> {
     const { catalog, blobs } = this.#parts;
-    const { former, entry } = await catalog.change(id, stored =>
-      stored && isRemovable(stored) ? undefined : stored,
+    const { former, entry } = await catalog.change(
+      id,
+      stored => (stored && isRemovable(stored) ? undefined : stored),
+      options,
     );
     if (!former || entry) return 0;
     if (former.blob !== null) await blobs.remove(former.blob);
@@ -121,7 +129,8 @@ export class Space {
     const { catalog, locks } = this.#parts;
     let freedBytes = 0;
     for (const { id } of bytes > 0 ? evictionOrder(catalog.entries.values()) : []) {
-      const remove = (): Promise<number> => this.remove(id, entry => entry.retention === 'cache');
+      const remove = (): Promise<number> =>
+        this.remove(id, { isRemovable: entry => entry.retention === 'cache' });
       freedBytes += (await locks.ifFree(`use/${id}`, remove)) ?? 0;
       if (freedBytes >= bytes) break;
     }

@@ -4,6 +4,9 @@
 export const WORKER_SOURCE = `
 const TURN_MS = 1e3;
 const CONTESTED_TURN_MS = 50;
+const WAIT_STEP_MS = 250;
+const READ_STEPS_MAX = 6;
+const WRITE_STEPS_MAX = 80;
 const OPEN_ATTEMPTS = 100;
 const PROBE_STEP = 2 ** 22;
 const BUSY = new Set(["NoModificationAllowedError", "InvalidStateError"]);
@@ -109,11 +112,42 @@ async function takeTurn(blob) {
 	closeHandle(blob);
 	blob.isWanted = false;
 }
+async function runWithoutTurn(request) {
+	if (request.type !== "read") {
+		throw new DOMException("a suspended tab of this browser is using the file", "TimeoutError");
+	}
+	const file = await (await folder.getFileHandle(request.name)).getFile();
+	return new Uint8Array(await file.slice(request.at, request.at + request.length).arrayBuffer());
+}
+async function answerOverdue(blob, signal) {
+	let endPause = () => {};
+	signal.addEventListener("abort", () => endPause());
+	for (let stepCount = 0; !signal.aborted;) {
+		const [request] = blob.queue;
+		if (request && stepCount >= (request.type === "read" ? READ_STEPS_MAX : WRITE_STEPS_MAX)) {
+			blob.queue.shift();
+			await answer(request, () => runWithoutTurn(request));
+			continue;
+		}
+		await new Promise((resolve) => {
+			endPause = resolve;
+			if (request) setTimeout(resolve, WAIT_STEP_MS);
+			else blob.wake = resolve;
+		});
+		if (request) stepCount++;
+	}
+}
 async function drain(blob) {
 	while (blob.queue.length > 0) {
-		const turn = navigator.locks.request(folder.name + "/" + blob.name, () => takeTurn(blob));
+		const waiting = new AbortController();
+		const overdue = answerOverdue(blob, waiting.signal);
+		const turn = navigator.locks.request(folder.name + "/" + blob.name, async () => {
+			waiting.abort();
+			await overdue;
+			if (blob.queue.length > 0) await takeTurn(blob);
+		});
 		channel.postMessage(blob.name);
-		await turn;
+		await turn.finally(() => waiting.abort());
 	}
 	blobs.delete(blob.name);
 }

@@ -1,4 +1,5 @@
 import { withSignals, withTimeout, type WaitOptions } from '../../../../kit/waiting.ts';
+import { uploadInTurn } from '../../../../kit/watched-lock.ts';
 import type { Attachment, PartitionStore } from '../../../collections/index.ts';
 import { withEngine, type RowContext } from '../../../collections/remote/client-side.ts';
 import {
@@ -12,7 +13,6 @@ import { AccessError, checks } from '../../errors.ts';
 import { REPLACED_COUNT_MAX } from '../../protocol/frames.ts';
 import type { Connection } from '../connection.ts';
 import { Transfers, type ReplacedRows, type Upload } from './transfers.ts';
-import { waitForLock } from '../../../../kit/locks.ts';
 
 /** The attachments of one client. */
 export interface Attachments {
@@ -35,14 +35,12 @@ export async function openAttachments(
     else if (!uploads.delete(id)) return;
     onUploads([...uploads.values()]);
   });
-  const prefix = store.storagePrefix;
+  const { storagePrefix } = store;
   // One tab of the browser sends a file. The others then learn from the gateway that it is there.
   const upload = (id: string, rows: ReplacedRows, signal: AbortSignal): Promise<void> =>
-    prefix
-      ? waitForLock(navigator.locks, `${prefix}upload/${id}`, { signal }, () =>
-          transfers.upload(id, rows, signal),
-        )
-      : transfers.upload(id, rows, signal);
+    uploadInTurn({ id, storagePrefix }, { environment, signal }, () =>
+      transfers.upload(id, rows, signal),
+    );
   const room = new WaitingRoom({
     ...ports,
     environment,

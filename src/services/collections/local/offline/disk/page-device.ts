@@ -3,8 +3,8 @@ import type { Environment } from '../../../../../index.ts';
 import { CollectionError } from '../../../model/errors.ts';
 import type { Device, DiskTransaction } from './device.ts';
 import { leftError, OutboxError } from './errors.ts';
-import { OutboxLock } from './outbox-lock.ts';
 import { Connection } from '../../../../../kit/connection.ts';
+import { WatchedLock } from '../../../../../kit/watched-lock.ts';
 
 /** `Tabring.forget` knows this name and that of the database, and that the keys of pending actions begin with `action/`. */
 const STORE = 'records';
@@ -13,14 +13,15 @@ const STORE = 'records';
 export class PageDevice implements Device {
   readonly isDurable = true;
   readonly #name: string;
-  readonly #lock: OutboxLock;
+  /** Taking it from a tab that still runs costs only a round: each write of the outbox checks what the tab has read. */
+  readonly #lock: WatchedLock;
   readonly #channel: BroadcastChannel;
   readonly #connection = new Connection(() => this.#open());
   #isClosed = false;
 
   constructor(name: string, environment: Environment) {
     this.#name = name;
-    this.#lock = new OutboxLock(name, environment);
+    this.#lock = new WatchedLock(name, environment, { isAdvisory: true });
     this.#channel = new BroadcastChannel(name);
   }
 
@@ -53,7 +54,7 @@ export class PageDevice implements Device {
   }
 
   exclusively(work: () => Promise<void>): Promise<void> {
-    return this.#lock.run(work);
+    return this.#lock.runOrTake(work);
   }
 
   announce(): void {

@@ -1,11 +1,12 @@
 import { expect } from 'chai';
-import type { Environment } from '../../../../src/index.ts';
-import { Deferred } from '../../../../src/kit/waiting.ts';
-import { OutboxLock } from '../../../../src/services/collections/local/offline/disk/outbox-lock.ts';
+import type { Environment } from '../../src/index.ts';
+import { Deferred } from '../../src/kit/waiting.ts';
+import { uploadInTurn, WatchedLock } from '../../src/kit/watched-lock.ts';
+import { Stubs } from '../support/stubs.ts';
 
 const never: Environment['after'] = () => () => {};
 
-describe("the outbox's lock", () => {
+describe('a watched lock', () => {
   it('is taken from a holder that stops answering, and not before', async () => {
     let [callCount, isAnswering, callAgain] = [0, true, (): void => {}];
     const called = new Deferred<void>();
@@ -18,16 +19,16 @@ describe("the outbox's lock", () => {
       return () => {};
     };
     const name = `tabring/${crypto.randomUUID()}`;
-    const holder = new OutboxLock(name, { after: never } as Environment);
-    const next = new OutboxLock(name, { after } as Environment);
+    const holder = new WatchedLock(name, { after: never } as Environment);
+    const next = new WatchedLock(name, { after } as Environment);
     const answers = new BroadcastChannel(`${name}/holder`);
     answers.onmessage = ({ data }) => data === 'pong' && callAgain();
     const held = new Deferred<void>();
-    const holding = holder.run(() => new Promise(() => held.reach()));
+    const holding = holder.runOrTake(() => new Promise(() => held.reach()));
     const lost = holding.catch((error: Error) => error.name);
     await held.reached;
     let hasRun = false;
-    const running = next.run(async () => void (hasRun = true));
+    const running = next.runOrTake(async () => void (hasRun = true));
     await Promise.race([called.reached, running]);
     expect(hasRun).to.equal(false);
 
@@ -51,16 +52,48 @@ describe("the outbox's lock", () => {
         return () => {};
       };
       const name = `tabring/${crypto.randomUUID()}`;
-      const holder = new OutboxLock(name, { after: never } as Environment);
-      const next = new OutboxLock(name, { after } as Environment);
+      const holder = new WatchedLock(name, { after: never } as Environment);
+      const next = new WatchedLock(name, { after } as Environment);
       const held = new Deferred<void>();
-      const lost = holder.run(() => new Promise(() => held.reach())).catch(() => {});
+      const lost = holder.runOrTake(() => new Promise(() => held.reach())).catch(() => {});
       await held.reached;
       holder.close();
       Object.defineProperty(navigator, 'userAgent', { value: userAgent, configurable: true });
-      await next.run(() => lost).finally(() => Reflect.deleteProperty(navigator, 'userAgent'));
+      await next
+        .runOrTake(() => lost)
+        .finally(() => Reflect.deleteProperty(navigator, 'userAgent'));
       next.close();
       expect(callCount).to.equal(expected);
     });
   }
+});
+
+describe('the upload of a file', () => {
+  const fast = {
+    after: (delayMs, callback) => (delayMs <= 1_000 && setTimeout(callback), () => {}),
+  } as Environment;
+
+  it('begins in the new tab while the tab that has begun it is suspended, and does not fail there', async () => {
+    const file = { id: 'photo', storagePrefix: `tabring-${crypto.randomUUID()}-` };
+    const { signal } = new AbortController();
+    const begun = new Deferred<void>();
+    const woken = new Deferred<void>();
+    const first = uploadInTurn(
+      file,
+      { environment: fast, signal },
+      () => (begun.reach(), woken.reached),
+    );
+    await begun.reached;
+
+    const stubs = new Stubs();
+    stubs.replace(BroadcastChannel.prototype, 'postMessage', () => {});
+    let uploadCount = 0;
+    await uploadInTurn(file, { environment: fast, signal }, async () => void uploadCount++).finally(
+      () => stubs.restore(),
+    );
+    expect(uploadCount).to.equal(1);
+
+    woken.reach();
+    await first;
+  });
 });
