@@ -222,7 +222,7 @@ describe('<ring-status>', () => {
     const element = await statusOf(ring);
     expect(textOf(one(element, '[role=status]'))).to.equal('Nobody else is here');
     expect(all(element, '.caveat p').map(textOf)).to.deep.equal([
-      'This page was not loaded over https, so this tab keeps data in memory only: data that no other tab holds is lost when it closes.',
+      'The browser restricts this page, as in Lockdown Mode, so this tab keeps data in memory only: data that no other tab holds is lost when it closes.',
       'Without Web Locks, closed tabs take longer to detect.',
     ]);
     ring.change({ ...ring.state, status: 'joined' });
@@ -235,6 +235,32 @@ describe('<ring-status>', () => {
     one(element, '.problem button').click();
     await element.updateComplete;
     expect(all(element, '[role=alert]')).to.have.length(0);
+  });
+
+  it('only says to reload while the browser has ended its storage, and nothing once that works again', async () => {
+    const ring = new FakeRing(randomRing(1));
+    const element = await statusOf(ring);
+    ring.problem(new TabringError('signaling-unreachable', 'the socket has closed'));
+    ring.change({ ...ring.state, status: 'isolated' });
+    ring.problem(new TabringError('store-failed', 'Connection to Indexed Database server lost'));
+    await element.updateComplete;
+    const notices = all(element, '.problem').map(textOf);
+    expect(notices).to.have.length(1);
+    expect(notices[0]).to.include('Reload the page');
+
+    ring.change({ ...ring.state, status: 'joined' });
+    await element.updateComplete;
+    expect(all(element, '.problem').map(textOf).join()).not.to.include('Storage');
+  });
+
+  it('stops blaming the server when the vault runs again', async () => {
+    const ring = new FakeRing(randomRing(1));
+    const element = await statusOf(ring);
+    ring.problem(new TabringError('signaling-unreachable', 'the socket has closed'));
+    const vault = { status: 'running', peer: null, runner: null, cause: null } as const;
+    ring.change({ ...ring.state, status: 'joined', vault });
+    await element.updateComplete;
+    expect(all(element, '.problem')).to.have.length(0);
   });
 
   it('says that an offline page goes on, and drops a failure to join when the tab has joined', async () => {

@@ -7,8 +7,11 @@ const LOST = 'data that no other tab holds is lost when it closes';
 /** A text for the page's user: that the peer keeps nothing on disk, and why. Null if it does. */
 function describeMemoryOnly({ storage, hasWebLocks }: RingSnapshot['platform']): string | null {
   if (storage !== 'memory') return null;
-  return hasWebLocks
-    ? `This tab keeps data in memory only: ${LOST}.`
+  if (hasWebLocks) return `This tab keeps data in memory only: ${LOST}.`;
+
+  // Every supported browser gives a secure page Web Locks, unless the user has turned them off.
+  return globalThis.isSecureContext
+    ? `The browser restricts this page, as in Lockdown Mode, so this tab keeps data in memory only: ${LOST}.`
     : `This page was not loaded over https, so this tab keeps data in memory only: ${LOST}.`;
 }
 

@@ -48,9 +48,7 @@ export function renderCaveats(
   words: Words,
 ): TemplateResult | typeof nothing {
   const [first, second] = [
-    ...(storage === 'memory' && !isInVault
-      ? [words.text(hasWebLocks ? 'status.memoryOnly' : 'status.insecure')]
-      : []),
+    ...(storage === 'memory' && !isInVault ? [describeMemoryOnly(hasWebLocks, words)] : []),
     ...(hasWebLocks ? [] : [words.text('status.noLocks')]),
   ];
   if (first === undefined) return nothing;
@@ -58,4 +56,10 @@ export function renderCaveats(
     <p>${first}</p>
     ${second === undefined ? nothing : renderDetails(words.text('status.details'), html`<p>${second}</p>`)}
   </div>`;
+}
+
+function describeMemoryOnly(hasWebLocks: boolean, words: Words): string {
+  if (hasWebLocks) return words.text('status.memoryOnly');
+  if (!globalThis.isSecureContext) return words.text('status.insecure');
+  return words.text(words.prefer('status.restricted', 'status.memoryOnly'));
 }

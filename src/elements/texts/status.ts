@@ -19,6 +19,8 @@ export const STATUS_TEXTS = {
     'This tab keeps data in memory only: data that no other tab holds is lost when it closes.',
   'status.insecure':
     'This page was not loaded over https, so this tab keeps data in memory only: data that no other tab holds is lost when it closes.',
+  'status.restricted':
+    'The browser restricts this page, as in Lockdown Mode, so this tab keeps data in memory only: data that no other tab holds is lost when it closes.',
   'status.noLocks': 'Without Web Locks, closed tabs take longer to detect.',
 
   'problem.title': '{title}.',

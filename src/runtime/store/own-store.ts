@@ -1,4 +1,4 @@
-import type { TabringError } from '../../core/kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import { assert, type PeerId } from '../../core/kernel/machine.ts';
 import { tryStorage } from '../web-storage.ts';
 import {
@@ -11,6 +11,7 @@ import { IndexedDbStore } from './indexeddb-store.ts';
 import { MemoryDisk, MemoryStore } from './memory-store.ts';
 import type { PeerStore, StoreRecord } from './peer-store.ts';
 import { isRetired, setAside } from './set-aside.ts';
+import { clearStoreMark, hasStoreMark, setStoreMark } from './store-mark.ts';
 import { createPeerId, isPeerIdOfStore } from './store-name.ts';
 
 export type OwnStoreOptions = {
@@ -18,6 +19,8 @@ export type OwnStoreOptions = {
   readonly kind: 'indexeddb' | 'memory' | PeerStore;
   /** Called when a store of the network cannot be opened, and another one is used. */
   readonly onPassedOver?: (error: TabringError) => void;
+  /** Called when the browser has deleted the network's stores while no page was using them. */
+  readonly onEvicted?: (error: TabringError) => void;
 };
 
 type Claim = Pick<LockedStoreClaim, 'store' | 'lost' | 'release'> & {
@@ -75,6 +78,7 @@ export class OwnStore {
 
   /** Forgets a store that is lost: the next one belongs to another peer. */
   forget(): void {
+    if (this.#claim?.peer) clearStoreMark(this.#options.network);
     this.#claim?.release();
     this.#claim = null;
     this.#former = null;
@@ -165,6 +169,7 @@ export class OwnStore {
     this.#claim = null;
     this.#former = null;
     if (!claim) return;
+    if (claim.peer) clearStoreMark(this.#options.network);
     try {
       await claim.store.destroy();
     } finally {
@@ -177,7 +182,12 @@ export class OwnStore {
     if (kind === 'indexeddb') {
       const former = this.#former ?? readFormer(network);
       const passedOver = onPassedOver && { onPassedOver };
-      const claim = await claimStore({ network, former, seek, ...passedOver });
+      // Another tab may be creating the first store, or deleting the last. So the mark must exist before and after.
+      const wasMarked = hasStoreMark(network);
+      const onNoStores = (): void => {
+        if (wasMarked && hasStoreMark(network)) this.#options.onEvicted?.(evicted());
+      };
+      const claim = await claimStore({ network, former, seek, onNoStores, ...passedOver });
       if (claim) return this.#note(claim);
     }
     // Pages without Web Locks use memory, too, which lasts until their next run.
@@ -188,6 +198,7 @@ export class OwnStore {
   #note(claim: LockedStoreClaim): Claim {
     this.#claim = claim;
     this.#noteFormer(claim.peer);
+    setStoreMark(this.#options.network);
     return claim;
   }
 
@@ -196,6 +207,13 @@ export class OwnStore {
     // Without this note the page may run another free peer after a reload.
     tryStorage(() => sessionStorage.setItem(keyOf(this.#options.network), peer));
   }
+}
+
+function evicted(): TabringError {
+  return new TabringError(
+    'store-lost',
+    'the browser has deleted the data of this network since the last visit',
+  );
 }
 
 /** The peer that this tab ran before it was reloaded. A duplicate of the tab may have the same entry. */
