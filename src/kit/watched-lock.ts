@@ -30,7 +30,7 @@ export interface WatchOptions {
  * tab stops waiting for a holder that is silent.
  *
  * The guess can be wrong, and a suspended holder continues its work when it wakes up. So that work must be safe beside
- * the work of another tab. docs/internals/web-locks.md gives the reason for each lock.
+ * the work of another tab. "Web Locks" in docs/internals/availability.md gives the reason for each lock.
  */
 export class WatchedLock {
   readonly #name: string;

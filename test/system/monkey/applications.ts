@@ -3,11 +3,12 @@ import { join } from 'node:path';
 import { build } from 'vite';
 import { serveFolder } from '../../../scripts/lab/web-server.ts';
 import { startSignalingProcess } from '../../../scripts/signaling-process.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
 import { packedPackage } from '../../support/runner/package.ts';
 import { createProject } from '../application/install-package.ts';
 import type { ServedProject } from '../application/served-project.ts';
 
-export type AppName = 'react' | 'site';
+export type AppName = 'react' | 'site' | 'album';
 
 const HOST = '127.0.0.1';
 
@@ -39,7 +40,7 @@ async function buildApplication(app: AppName): Promise<string> {
       minify: false,
       modulePreload: false,
       rolldownOptions: {
-        input: join(root, app === 'react' ? 'app/react.tsx' : 'app/site.ts'),
+        input: join(root, app === 'react' ? 'app/react.tsx' : `app/${app}.ts`),
         external: app === 'site' ? Object.keys(BROWSER_FILES) : [],
         output: {
           entryFileNames: 'app.js',
@@ -66,7 +67,8 @@ export async function serveApplication(
 ): Promise<ServedProject> {
   const folder = await (folders[app] ??= buildApplication(app));
   const script = join(packedPackage(), 'dist/tabring-signaling.js');
-  const signaling = await startSignalingProcess({ port: 0, host: HOST, script });
+  const args = app === 'album' ? ['--vaults', temporaryFolder()] : [];
+  const signaling = await startSignalingProcess({ port: 0, host: HOST, script, args });
   const head = `<!doctype html><html data-signaling="${signaling.url}"><link rel="icon" href="data:,">
     <script>addEventListener('pageshow', () => (window.isShown = true));</script>${phones ? PHONE : ''}`;
   const page = (next: string): string => `${head}<script type="module" src="/app.js"></script>

@@ -9,8 +9,12 @@ const PROGRESS_MS = 30_000;
 const POLL_MS = 100;
 
 /** Repeats an attempt until it succeeds. At the deadline for progress, it rejects with the last error. */
-export async function eventually<T>(what: string, attempt: () => Promise<T>): Promise<T> {
-  const deadline = performance.now() + PROGRESS_MS;
+export async function eventually<T>(
+  what: string,
+  attempt: () => Promise<T>,
+  limitMs = PROGRESS_MS,
+): Promise<T> {
+  const deadline = performance.now() + limitMs;
   let last: unknown = 'no answer';
   while (performance.now() < deadline) {
     try {
@@ -20,7 +24,7 @@ export async function eventually<T>(what: string, attempt: () => Promise<T>): Pr
       await sleep(POLL_MS);
     }
   }
-  throw new Error(`${what}: not within ${PROGRESS_MS / 1_000} s (${String(last)})`);
+  throw new Error(`${what}: not within ${limitMs / 1_000} s (${String(last)})`);
 }
 
 export class MonkeyTab {

@@ -19,6 +19,8 @@ export interface TabDriver {
   activate(): Promise<void>;
   close(): Promise<void>;
   crash?(): Promise<void>;
+  /** The id of the tab's own process. No other tab may be busy meanwhile. */
+  processId?(): Promise<number>;
 }
 
 export interface BrowserDriver {
@@ -49,6 +51,15 @@ export const launchChromium: Launch = async profile => {
   await tools.send(BROWSER_SESSION, 'Browser.getVersion');
   return { child, open: (url, listener) => openInChromium(tools, url, listener) };
 };
+
+/** The processor time of each renderer, by the id of its process. */
+async function rendererSeconds(tools: DevTools): Promise<Map<number, number>> {
+  const { processInfo } = await tools.send<{
+    processInfo: { type: string; id: number; cpuTime: number }[];
+  }>(BROWSER_SESSION, 'SystemInfo.getProcessInfo');
+  const renderers = processInfo.filter(({ type }) => type === 'renderer');
+  return new Map(renderers.map(({ id, cpuTime }) => [id, cpuTime]));
+}
 
 async function openInChromium(
   tools: DevTools,
@@ -95,6 +106,14 @@ async function openInChromium(
       ),
     activate: () => tools.send(BROWSER_SESSION, 'Target.activateTarget', target),
     close: () => end('Page.close', 'detached'),
+    // The browser does not say which process has a tab. So the tab works for a moment, and its process shows that.
+    async processId() {
+      const before = await rendererSeconds(tools);
+      await send('Runtime.evaluate', { expression: 'for (let i = 0; i < 2e8; i++);' });
+      const after = await rendererSeconds(tools);
+      const usedBy = (id: number): number => after.get(id)! - (before.get(id) ?? Infinity);
+      return [...after.keys()].reduce((a, b) => (usedBy(b) > usedBy(a) ? b : a));
+    },
     async crash() {
       await end('Page.crash', 'Inspector.targetCrashed');
       await tools.send(BROWSER_SESSION, 'Target.closeTarget', target);

@@ -1,11 +1,16 @@
 import { it } from 'node:test';
 import { isLong, long } from '../../support/scale.ts';
 import { runMonkey } from './monkey.ts';
+import { runSuspension } from './suspension.ts';
 
 const SECONDS = isLong ? 60 : 20;
 
 it(`a React application with a router keeps its rows and its progress for ${SECONDS} s (seed 1)`, async () => {
   console.log(await runMonkey({ seed: 1, app: 'react', seconds: SECONDS }));
+});
+
+it('edits and photos arrive once each beside a tab that is suspended with its locks (seed 1)', async () => {
+  console.log(await runSuspension(1));
 });
 
 long(it)(

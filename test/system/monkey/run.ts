@@ -16,8 +16,9 @@ import { findFirefox } from '../../support/firefox.ts';
 import { packedPackage } from '../../support/runner/package.ts';
 import { EVENT_NAMES } from './events.ts';
 import { runMonkey } from './monkey.ts';
+import { runSuspension } from './suspension.ts';
 
-const APPS = { react: 'react', site: 'site' } as const;
+const APPS = { react: 'react', site: 'site', album: 'album' } as const;
 const NAMES = [...EVENT_NAMES, 'newDevice'] as const;
 
 const USAGE = `npm run monkey -- [OPTION …]
@@ -26,7 +27,8 @@ Applies random events to the tabs of two real browsers, and checks their data an
   --seed N      the first seed (default 1)
   --count N     the number of seeds (default 1)
   --seconds N   the duration of each seed; its last round is completed (default 60)
-  --app NAME    react or site (default: react for odd seeds, site for even ones)
+  --app NAME    react or site (default: react for odd seeds, site for even ones); or album,
+                which suspends one tab during uploads, and takes only --seed, --count and --lines
   --firefox     one of the two browsers is Firefox
   --phones      the browsers pass for phones, and get the event lock
   --only A,B    only these events: ${NAMES.join(', ')}
@@ -99,7 +101,10 @@ await runCommand(USAGE, async () => {
     const app = givenApp ?? (seed % 2 === 1 ? 'react' : 'site');
     const title = `seed ${seed}, ${app}${options.firefox ? ', with Firefox' : ''}`;
     try {
-      console.log(`ok   ${title}: ${await runMonkey({ ...options, seed, app })}`);
+      const summary = await (app === 'album'
+        ? runSuspension(seed, options.lineCount)
+        : runMonkey({ ...options, seed, app }));
+      console.log(`ok   ${title}: ${summary}`);
     } catch (error) {
       failedCount++;
       console.log(`FAIL ${title}: ${(error as Error).message}\n`);

@@ -1,0 +1,77 @@
+import { Tabring } from 'tabring';
+import { actions, collection, outbox, type Attachment } from 'tabring/collections';
+import { openFiles } from 'tabring/files';
+import { report, SIGNALING } from './bank.ts';
+
+/* A group's album with a vault and an offline collection. `window.album` is for the monkey. */
+
+type Entry = { readonly id: string; readonly photo: Attachment | null };
+
+const PHOTO_BYTES = 1_500_000;
+/** Only a piece of a photo is this large. */
+const PIECE_BYTES_MIN = 100_000;
+
+const ring = await Tabring.join({
+  network: 'album',
+  secret: 'the secret of this album',
+  signaling: SIGNALING,
+  vault: true,
+  mayContinue: false,
+});
+ring.on('trace', ({ entry }) => report('trace', `${entry.topic}: ${entry.text}`));
+ring.on('problem', ({ error }) => report('problem', error));
+
+const entries = collection<Entry>(ring, 'entries', { offline: true, files: ['photo'] });
+const edits = actions(ring, 'edits', {
+  /** An edit that commits twice leaves two rows. */
+  async add(tx, { id, photo }: Entry) {
+    const isRepeated = await entries.in(tx).get(id);
+    await entries.in(tx).insert({ id: isRepeated ? `${id} again` : id, photo });
+  },
+});
+
+/** A photo repeats its name, so that a reader can check it. */
+const contentOf = (name: string): string => name.padEnd(50, '.').repeat(PHOTO_BYTES / 50);
+
+const album = {
+  /** Resolves when the edit is saved in this browser. */
+  async add(name: string, hasPhoto: boolean): Promise<void> {
+    const photo = hasPhoto ? await (await openFiles(ring)).add(new Blob([contentOf(name)])) : null;
+    await edits.add({ id: name, photo: photo && { id: photo.id, size: photo.size } }).saved;
+    report('confirmed', name);
+  },
+
+  /** Adds photos and notes in turn, without waiting for the network. */
+  async addSeveral(prefix: string, count: number): Promise<void> {
+    for (let i = 0; i < count; i++) await album.add(`${prefix} ${i}`, i % 2 === 0);
+  },
+
+  /** Resolves when this tab has sent so many more pieces of photos to the vault. */
+  untilSent: (count: number): Promise<void> =>
+    new Promise(resolve => {
+      // oxlint-disable-next-line typescript/unbound-method -- It is applied to its object.
+      const { send } = WebSocket.prototype;
+      WebSocket.prototype.send = function (data) {
+        send.call(this, data);
+        if ((data as Uint8Array).byteLength > PIECE_BYTES_MIN && --count === 0) resolve();
+      };
+    }),
+
+  async flush(): Promise<void> {
+    await outbox(ring).flush();
+    const [rejected] = outbox(ring).state.rejected;
+    if (rejected) throw new Error(`an edit is rejected: ${JSON.stringify(rejected)}`);
+  },
+
+  /** The names of all entries. Rejects unless each photo is whole. */
+  async read(): Promise<string[]> {
+    const rows = await ring.transaction(tx => entries.in(tx).where({}).all());
+    for (const { id, photo } of rows) {
+      const text = photo && (await (await entries.file(id, 'photo')).text());
+      if (text !== null && text !== contentOf(id)) throw new Error(`the photo ${id} is damaged`);
+    }
+    return rows.map(({ id }) => id);
+  },
+};
+
+Object.assign(window, { album });
