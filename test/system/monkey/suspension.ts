@@ -65,14 +65,13 @@ async function play(scene: Scene): Promise<string> {
   process.kill(pid, 'SIGSTOP');
   journal.note(`${old.name} is suspended ${moment}`);
   let hasAnswered = false;
-  const answer = old.evaluate('0').then(() => (hasAnswered = true));
-  answer.catch(() => {}); // It is awaited below, unless the run fails first.
+  const question = old.evaluate('0').then(() => (hasAnswered = true));
+  question.catch(() => {}); // The driver gives up if the tab stays suspended for a minute.
 
   const startMs = performance.now();
   const visible = early ?? (await openAlbum(ann));
   await visible.driver.activate();
-  const sending = visible.evaluate(`album.addSeveral('new', 2).then(album.flush)`);
-  await within("the visible tab's edits", ARRIVAL_MS, sending);
+  await finish(visible, `album.addSeveral('new', 2).then(album.flush)`);
   const sentMs = Math.round(performance.now() - startMs);
 
   await bob.start();
@@ -82,9 +81,8 @@ async function play(scene: Scene): Promise<string> {
 
   journal.note(`${old.name} wakes up`);
   process.kill(pid, 'SIGCONT');
-  await answer;
   if (phones) await old.evaluate('lock(false)');
-  await within("the first tab's edits", ARRIVAL_MS, old.evaluate('adding.then(album.flush)'));
+  await finish(old, 'adding.then(album.flush)');
   const count = await check(reader, journal);
 
   const other = early ? 'an open tab' : 'a new tab';
@@ -95,6 +93,12 @@ async function openAlbum(device: Device): Promise<MonkeyTab> {
   const tab = await device.open();
   await eventually(`${tab.name} joins`, () => tab.evaluate('album.flush.name'), ARRIVAL_MS);
   return tab;
+}
+
+/** Awaits a promise of the page, which may take longer than the driver waits for an answer. */
+async function finish(tab: MonkeyTab, code: string): Promise<void> {
+  await tab.evaluate(`void (window.work = ${code})`);
+  await eventually(`${tab.name}: ${code}`, () => tab.evaluate('work'), ARRIVAL_MS);
 }
 
 /** Begins to add entries, and resolves at a random time or after a random piece of an upload. Describes that moment. */
