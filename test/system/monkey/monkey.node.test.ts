@@ -9,8 +9,8 @@ it(`a React application with a router keeps its rows and its progress for ${SECO
   console.log(await runMonkey({ seed: 1, app: 'react', seconds: SECONDS }));
 });
 
-it('edits and photos arrive once each beside a tab that is suspended with its locks (seed 1)', async () => {
-  console.log(await runSuspension(1));
+it('edits and photos arrive once each beside a tab that is suspended with its locks during an upload', async () => {
+  console.log(await runSuspension({ seed: 1, isLineStalled: true }));
 });
 
 long(it)(

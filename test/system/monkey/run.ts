@@ -102,7 +102,7 @@ await runCommand(USAGE, async () => {
     const title = `seed ${seed}, ${app}${options.firefox ? ', with Firefox' : ''}`;
     try {
       const summary = await (app === 'album'
-        ? runSuspension(seed, options.lineCount)
+        ? runSuspension({ seed, lineCount: options.lineCount })
         : runMonkey({ ...options, seed, app }));
       console.log(`ok   ${title}: ${summary}`);
     } catch (error) {

@@ -6,13 +6,25 @@ import { Device, eventually, type MonkeyTab } from './device.ts';
 import { launchChromium } from './drivers.ts';
 import { Journal } from './journal.ts';
 
-/** A tab can be suspended inside an IndexedDB transaction, which blocks its database until the browser aborts it. */
-const ARRIVAL_MS = 120_000;
+/** The limit for progress. */
+const ARRIVAL_MS = 60_000;
+
+/** An open transaction of a stopped tab blocks its database until Chromium aborts it. Then its next one begins. */
+const TRANSACTION_MS = 61_000;
+
 const STATE_TIMEOUT_MS = 3_000;
 
 /** The old tab adds two photos of six pieces each, and a note between them. */
 const OLD_ENTRY_COUNT = 3;
 const PIECE_COUNT_MAX = 10;
+
+export interface SuspensionOptions {
+  readonly seed: number;
+  /** How many lines of each tab a failure shows. */
+  readonly lineCount?: number | undefined;
+  /** The tab is suspended while its upload is stuck and its databases are idle. Such a run does not take minutes. */
+  readonly isLineStalled?: boolean;
+}
 
 /**
  * Ann adds photos to an album, and her tab is suspended with its Web Locks. She adds more in another tab, and Bob must get
@@ -20,7 +32,11 @@ const PIECE_COUNT_MAX = 10;
  *
  * Resolves with a summary of one line, or rejects with a full report.
  */
-export async function runSuspension(seed: number, lineCount = 40): Promise<string> {
+export async function runSuspension({
+  seed,
+  lineCount = 40,
+  isLineStalled = false,
+}: SuspensionOptions): Promise<string> {
   const random = new Random(seed);
   const phones = random.next() < 0.5;
   const served = await serveApplication('album', { phones });
@@ -30,13 +46,18 @@ export async function runSuspension(seed: number, lineCount = 40): Promise<strin
   const bob = new Device('bob', options);
 
   try {
-    const summary = await play({ ann, bob, phones, random, journal });
+    const summary = await play({ ann, bob, phones, isLineStalled, random, journal });
     return `${phones ? 'phones' : 'computers'}, ${summary}`;
   } catch (error) {
     const state = ann.tabs.at(-1)?.evaluate<string>('bank.state()') ?? Promise.resolve('');
     const lines = [String(error), ...journal.faults.slice(0, 3), '', ...journal.events];
     lines.push(await within('the locks', STATE_TIMEOUT_MS, state).catch(String));
-    for (const [name, log] of journal.logs) lines.push('', name, ...[...log].slice(-lineCount));
+    for (const [name, log] of journal.logs)
+      lines.push(
+        '',
+        name,
+        ...[...log].filter(line => !line.includes(' transactions ')).slice(-lineCount),
+      );
     lines.push('', `npm run monkey -- --seed ${seed} --app album`);
     throw new Error(lines.join('\n'), { cause: error });
   } finally {
@@ -49,6 +70,7 @@ interface Scene {
   readonly ann: Device;
   readonly bob: Device;
   readonly phones: boolean;
+  readonly isLineStalled: boolean;
   readonly random: Random;
   readonly journal: Journal;
 }
@@ -59,9 +81,9 @@ async function play(scene: Scene): Promise<string> {
   const old = await openAlbum(ann);
   await old.evaluate(`album.add('first', false).then(album.flush)`);
   const pid = await old.driver.processId!();
-  const early = random.next() < 0.5 ? await openAlbum(ann) : null;
+  const early = random.next() < 0.5 && !scene.isLineStalled ? await openAlbum(ann) : null;
 
-  const moment = await addUntilMoment(old, scene);
+  const moment = await (scene.isLineStalled ? addUntilStalled : addUntilMoment)(old, scene);
   process.kill(pid, 'SIGSTOP');
   journal.note(`${old.name} is suspended ${moment}`);
   let hasAnswered = false;
@@ -69,9 +91,13 @@ async function play(scene: Scene): Promise<string> {
   question.catch(() => {}); // The driver gives up if the tab stays suspended for a minute.
 
   const startMs = performance.now();
-  const visible = early ?? (await openAlbum(ann));
+  const visible = early ?? (await ann.open());
   await visible.driver.activate();
-  await finish(visible, `album.addSeveral('new', 2).then(album.flush)`);
+  // The tab's last report may not have left its process, so one more transaction is allowed for.
+  const openCount = openTransactionCount(old, journal);
+  const limitMs = ARRIVAL_MS + (openCount + 1) * TRANSACTION_MS;
+  await eventually(`${visible.name} joins`, () => visible.evaluate('album.flush.name'), limitMs);
+  await finish(visible, `album.addSeveral('new', 2).then(album.flush)`, limitMs);
   const sentMs = Math.round(performance.now() - startMs);
 
   await bob.start();
@@ -86,7 +112,7 @@ async function play(scene: Scene): Promise<string> {
   const count = await check(reader, journal);
 
   const other = early ? 'an open tab' : 'a new tab';
-  return `suspended ${moment}, ${other} has sent all after ${sentMs} ms, ${count} entries`;
+  return `suspended ${moment} with ${openCount} open transactions, ${other} has sent all after ${sentMs} ms, ${count} entries`;
 }
 
 async function openAlbum(device: Device): Promise<MonkeyTab> {
@@ -96,9 +122,24 @@ async function openAlbum(device: Device): Promise<MonkeyTab> {
 }
 
 /** Awaits a promise of the page, which may take longer than the driver waits for an answer. */
-async function finish(tab: MonkeyTab, code: string): Promise<void> {
+async function finish(tab: MonkeyTab, code: string, limitMs = ARRIVAL_MS): Promise<void> {
   await tab.evaluate(`void (window.work = ${code})`);
-  await eventually(`${tab.name}: ${code}`, () => tab.evaluate('work'), ARRIVAL_MS);
+  await eventually(`${tab.name}: ${code}`, () => tab.evaluate('work'), limitMs);
+}
+
+function openTransactionCount(tab: MonkeyTab, journal: Journal): number {
+  const last = [...journal.logs.get(tab.name)!].findLast(line => line.includes(' transactions '));
+  return Number(last?.split(' ').at(-1) ?? 0);
+}
+
+async function addUntilStalled(tab: MonkeyTab, { phones }: Scene): Promise<string> {
+  await tab.evaluate(
+    `void (window.stalled = album.stallLine(), window.adding = album.addSeveral('old', ${OLD_ENTRY_COUNT}))`,
+  );
+  await finish(tab, 'Promise.all([stalled, adding])');
+  if (phones) await tab.evaluate('lock(true)');
+  await tab.until('album.openTransactionCount() === 0');
+  return 'in a stalled upload';
 }
 
 /** Begins to add entries, and resolves at a random time or after a random piece of an upload. Describes that moment. */

@@ -11,6 +11,19 @@ const PHOTO_BYTES = 1_500_000;
 /** Only a piece of a photo is this large. */
 const PIECE_BYTES_MIN = 100_000;
 
+let openCount = 0;
+let reportCount = 0;
+// oxlint-disable-next-line typescript/unbound-method -- It is applied to its object.
+const { transaction } = IDBDatabase.prototype;
+IDBDatabase.prototype.transaction = function (...args) {
+  const count = (step: number): void =>
+    report('transactions', `#${++reportCount} ${(openCount += step)}`);
+  const begun = transaction.apply(this, args);
+  count(1);
+  for (const end of ['complete', 'abort']) begun.addEventListener(end, () => count(-1));
+  return begun;
+};
+
 const ring = await Tabring.join({
   network: 'album',
   secret: 'the secret of this album',
@@ -56,6 +69,19 @@ const album = {
         if ((data as Uint8Array).byteLength > PIECE_BYTES_MIN && --count === 0) resolve();
       };
     }),
+
+  /** From now on, no piece of a photo gets through. Resolves at the first one. */
+  stallLine: (): Promise<void> =>
+    new Promise(resolve => {
+      // oxlint-disable-next-line typescript/unbound-method -- It is applied to its object.
+      const { send } = WebSocket.prototype;
+      WebSocket.prototype.send = function (data) {
+        if ((data as Uint8Array).byteLength > PIECE_BYTES_MIN) resolve();
+        else send.call(this, data);
+      };
+    }),
+
+  openTransactionCount: (): number => openCount,
 
   async flush(): Promise<void> {
     await outbox(ring).flush();
