@@ -52,12 +52,13 @@ export async function runSuspension({
     const state = ann.tabs.at(-1)?.evaluate<string>('bank.state()') ?? Promise.resolve('');
     const lines = [String(error), ...journal.faults.slice(0, 3), '', ...journal.events];
     lines.push(await within('the locks', STATE_TIMEOUT_MS, state).catch(String));
-    for (const [name, log] of journal.logs)
+    for (const [name, log] of journal.logs) {
       lines.push(
         '',
         name,
         ...[...log].filter(line => !line.includes(' transactions ')).slice(-lineCount),
       );
+    }
     lines.push('', `npm run monkey -- --seed ${seed} --app album`);
     throw new Error(lines.join('\n'), { cause: error });
   } finally {

@@ -68,8 +68,9 @@ describe('--site', () => {
       symlinkSync(join(home, target), join(home, name), 'junction');
     }
     try {
-      for (const [name, target] of Object.entries(FILE_LINKS))
+      for (const [name, target] of Object.entries(FILE_LINKS)) {
         symlinkSync(target, join(home, name));
+      }
     } catch (error) {
       // Windows lets every user create junctions, but links to files need a special right.
       if ((error as NodeJS.ErrnoException).code !== 'EPERM') throw error;

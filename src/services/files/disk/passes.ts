@@ -33,7 +33,11 @@ export class Passes {
     const { release } = await lifetime.acquire(lockOf(id), { type: 'share' });
     try {
       await countPass();
-      return await this.#counted(id, work).finally(countPass);
+      try {
+        return await this.#counted(id, work);
+      } finally {
+        await countPass();
+      }
     } finally {
       release();
     }

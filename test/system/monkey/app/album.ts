@@ -62,11 +62,12 @@ const album = {
   /** Resolves when this tab has sent so many more pieces of photos to the vault. */
   untilSent: (count: number): Promise<void> =>
     new Promise(resolve => {
+      let sentCount = 0;
       // oxlint-disable-next-line typescript/unbound-method -- It is applied to its object.
       const { send } = WebSocket.prototype;
       WebSocket.prototype.send = function (data) {
         send.call(this, data);
-        if ((data as Uint8Array).byteLength > PIECE_BYTES_MIN && --count === 0) resolve();
+        if ((data as Uint8Array).byteLength > PIECE_BYTES_MIN && ++sentCount === count) resolve();
       };
     }),
 
