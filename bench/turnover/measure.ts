@@ -5,8 +5,8 @@ import { runLife, type Life, type LifeOptions } from './life.ts';
 
 const MINUTE_MS = 60_000;
 
-/** Above this size the placement is spread. */
-const COMPACT_SIZE_MAX = 128;
+/** Above this size the placement of a crowd is spread. */
+const COMPACT_SIZE_MAX = 256;
 
 /** In compact placement all slots have the same owners, so one stands for all. In spread placement each can be lost alone. */
 function defaultSlotCount(size: number): number {
@@ -15,7 +15,7 @@ function defaultSlotCount(size: number): number {
 
 /** The processor time grows faster than the size, so larger crowds run for a shorter time. */
 function defaultMinutes(size: number): number {
-  if (size > COMPACT_SIZE_MAX) return 30;
+  if (size > 100) return 30;
   return size > 10 ? 120 : 1_200;
 }
 
