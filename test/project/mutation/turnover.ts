@@ -110,6 +110,13 @@ export const turnoverArea: Area = {
         why: "Hosts of two releases undo each other's moves for ever.",
       },
     },
+    'src/core/ring/placement-choice.ts': {
+      'crowd-spreads-like-a-meeting': {
+        source: `(isCrowd ? CROWD_COMPACTS_BELOW : 0.5)`,
+        replacement: `0.5`,
+        why: 'A large crowd stays spread, and each group of owners can lose its majority by itself.',
+      },
+    },
     'src/core/ring/shortlist.ts': {
       'lists-no-witness-of-a-crowd': {
         source: `clockwise.find(({ traits }) => traits.seesCrowd),`,
