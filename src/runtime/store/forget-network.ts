@@ -21,6 +21,9 @@ import { runningClock } from '../running-clock.ts';
  */
 const RELEASE_MS = 7_000;
 
+/** How long a call waits for the lock of `forget`. A tab that runs has usually finished by then. */
+const TURN_MS = 10_000;
+
 /**
  * Removes everything that this browser keeps of a network, after its open tabs have left. Rejects with `TabringError`
  * `store-failed`, or with `busy` if the outbox has pending actions and the call is not forced.
@@ -44,9 +47,40 @@ export async function forgetNetwork(network: string, isForced: boolean): Promise
     noteLogout(network, { isOwn: true });
   };
   try {
-    await (locks ? waitForLock(locks, forgetNameOf(network), {}, forget) : forget());
+    await (locks ? forgetInTurn(locks, network, forget) : forget());
   } catch (error) {
     throw storeError(error, 'the data of the network cannot be removed');
+  }
+}
+
+/**
+ * Runs `forget` under the lock for which `join` waits. If a suspended tab keeps that lock, it runs without it: two tabs
+ * can delete the same data.
+ *
+ * The lock is never stolen, because its holder goes on deleting when it wakes up, and would remove the data of a later
+ * login. The request stays in the queue until the work is done, so a later `join` waits for both tabs.
+ */
+async function forgetInTurn(
+  locks: LockManager,
+  network: string,
+  forget: () => Promise<void>,
+): Promise<void> {
+  let running: Promise<void> | undefined;
+  const runOnce = (): Promise<void> => (running ??= forget());
+
+  const withdrawal = new AbortController();
+  const locked = waitForLock(locks, forgetNameOf(network), { signal: withdrawal.signal }, runOnce);
+
+  let cancelTimer = (): void => {};
+  const overdue = new Promise<void>(resolve => {
+    cancelTimer = runningClock.after(TURN_MS, resolve);
+  });
+
+  try {
+    await Promise.race([locked, overdue.then(runOnce)]);
+  } finally {
+    cancelTimer();
+    withdrawal.abort();
   }
 }
 

@@ -153,6 +153,33 @@ describe('Tabring.forget', () => {
       await frozen.waitFor(() => window.ring?.status === 'left');
     }));
 
+  it('removes the data beside a tab that is suspended inside its own forget', () =>
+    withBrowser({ lifecycle: true }, async browser => {
+      const frozen = await browser.openTab(ringPath({ wait: '' }));
+      const tab = await openPeer(browser);
+      await put(tab, 'note', 'private');
+
+      // This call has its lock, and never gets past its look at the outbox.
+      await frozen.evaluate(
+        () =>
+          new Promise<void>(reached => {
+            indexedDB.databases = () => new Promise(() => reached());
+            void window.Tabring.forget({ network: 'test' });
+          }),
+      );
+      await frozen.freeze();
+
+      await forget(tab, { network: 'test' });
+      assert.equal(await tab.evaluate(() => window.ring?.status), 'left');
+      assert.deepEqual(await kept(tab), []);
+
+      // The frozen tab would delete the data of a new login, so it must still have the lock for which `join` waits.
+      const locks = await tab.evaluate(() => navigator.locks.query());
+      const isForget = ({ name }: LockInfo): boolean => name === 'tabring/forget/test';
+      assert.equal(locks.held?.filter(isForget).length, 1);
+      assert.equal(locks.pending?.filter(isForget).length, 0);
+    }));
+
   long(it)('removes the databases of all layers in a browser that cannot list databases', () =>
     withBrowser({}, async browser => {
       const tab = await browser.openTab('/test/system/tabs/pages/drive.html');
