@@ -8,23 +8,29 @@ import type { Journal } from './journal.ts';
 const PROGRESS_MS = 30_000;
 const POLL_MS = 100;
 
+/** Milliseconds, or a function for a limit that can grow during the wait. */
+export type Limit = number | (() => number);
+
 /** Repeats an attempt until it succeeds. At the deadline for progress, it rejects with the last error. */
 export async function eventually<T>(
   what: string,
   attempt: () => Promise<T>,
-  limitMs = PROGRESS_MS,
+  limit: Limit = PROGRESS_MS,
 ): Promise<T> {
-  const deadline = performance.now() + limitMs;
+  const startMs = performance.now();
+  const limitMs = (): number => (typeof limit === 'number' ? limit : limit());
+  const leftMs = (): number => startMs + limitMs() - performance.now();
+
   let last: unknown = 'no answer';
-  while (performance.now() < deadline) {
+  while (leftMs() > 0) {
     try {
-      return await within(what, deadline - performance.now(), attempt());
+      return await within(what, leftMs(), attempt());
     } catch (error) {
-      if (performance.now() < deadline - POLL_MS) last = error;
+      if (leftMs() > POLL_MS) last = error;
       await sleep(POLL_MS);
     }
   }
-  throw new Error(`${what}: not within ${limitMs / 1_000} s (${String(last)})`);
+  throw new Error(`${what}: not within ${limitMs() / 1_000} s (${String(last)})`);
 }
 
 export class MonkeyTab {

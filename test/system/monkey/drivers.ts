@@ -21,6 +21,8 @@ export interface TabDriver {
   crash?(): Promise<void>;
   /** The id of the tab's own process. No other tab may be busy meanwhile. */
   processId?(): Promise<number>;
+  /** Pauses the page's scripts in a task in which the condition holds. Resolves to a function that lets them go on. */
+  pauseWhen?(condition: string): Promise<() => Promise<void>>;
 }
 
 export interface BrowserDriver {
@@ -41,6 +43,8 @@ function valueOf({ result, exceptionDetails }: Evaluated): string {
   return result.value;
 }
 
+const WORK_ROUNDS_MAX = 30;
+
 let chromiumPath: Promise<string> | undefined;
 
 export const launchChromium: Launch = async profile => {
@@ -59,6 +63,23 @@ async function rendererSeconds(tools: DevTools): Promise<Map<number, number>> {
   }>(BROWSER_SESSION, 'SystemInfo.getProcessInfo');
   const renderers = processInfo.filter(({ type }) => type === 'renderer');
   return new Map(renderers.map(({ id, cpuTime }) => [id, cpuTime]));
+}
+
+/**
+ * The browser does not say which process has a tab. So the tab works for a moment, and its process shows that. The
+ * browser's own renderers are busy while they start, so it works on until it has used twice the time of any other.
+ */
+async function findWorkingRenderer(tools: DevTools, work: () => Promise<unknown>): Promise<number> {
+  const before = await rendererSeconds(tools);
+
+  for (let round = 0; round < WORK_ROUNDS_MAX; round++) {
+    await work();
+    const [first, second] = [...(await rendererSeconds(tools))]
+      .map(([id, seconds]) => ({ id, used: seconds - (before.get(id) ?? seconds) }))
+      .sort((a, b) => b.used - a.used);
+    if (first && first.used > 2 * (second?.used ?? 0)) return first.id;
+  }
+  throw new Error("the tab's process cannot be told from the other renderers");
 }
 
 async function openInChromium(
@@ -106,13 +127,20 @@ async function openInChromium(
       ),
     activate: () => tools.send(BROWSER_SESSION, 'Target.activateTarget', target),
     close: () => end('Page.close', 'detached'),
-    // The browser does not say which process has a tab. So the tab works for a moment, and its process shows that.
-    async processId() {
-      const before = await rendererSeconds(tools);
-      await send('Runtime.evaluate', { expression: 'for (let i = 0; i < 2e8; i++);' });
-      const after = await rendererSeconds(tools);
-      const usedBy = (id: number): number => after.get(id)! - (before.get(id) ?? Infinity);
-      return [...after.keys()].reduce((a, b) => (usedBy(b) > usedBy(a) ? b : a));
+    processId: () =>
+      findWorkingRenderer(tools, () =>
+        send('Runtime.evaluate', { expression: 'for (let i = 0; i < 2e8; i++);' }),
+      ),
+    async pauseWhen(condition) {
+      const paused = new Promise(resolve => tools.on(sessionId, 'Debugger.paused', resolve));
+      await send('Debugger.enable');
+
+      const expression = `{
+        const poll = () => { if (${condition}) debugger; else setTimeout(poll, 10); };
+        setTimeout(poll);
+      }`;
+      await Promise.all([paused, send('Runtime.evaluate', { expression })]);
+      return () => send('Debugger.disable');
     },
     async crash() {
       await end('Page.crash', 'Inspector.targetCrashed');

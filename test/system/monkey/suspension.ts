@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { within } from '../../../scripts/lab/processes.ts';
 import { Random } from '../../../src/simulation/world/random.ts';
 import { serveApplication } from './applications.ts';
-import { Device, eventually, type MonkeyTab } from './device.ts';
+import { Device, eventually, type Limit, type MonkeyTab } from './device.ts';
 import { launchChromium } from './drivers.ts';
 import { Journal } from './journal.ts';
 
@@ -51,6 +51,8 @@ export async function runSuspension({
   } catch (error) {
     const state = ann.tabs.at(-1)?.evaluate<string>('bank.state()') ?? Promise.resolve('');
     const lines = [String(error), ...journal.faults.slice(0, 3), '', ...journal.events];
+    const first = ann.tabs[0];
+    if (first) lines.push(`open in ${first.name}: ${openTransactions(first, journal).join(', ')}`);
     lines.push(await within('the locks', STATE_TIMEOUT_MS, state).catch(String));
     for (const [name, log] of journal.logs) {
       lines.push(
@@ -85,22 +87,24 @@ async function play(scene: Scene): Promise<string> {
   const early = random.next() < 0.5 && !scene.isLineStalled ? await openAlbum(ann) : null;
 
   const moment = await (scene.isLineStalled ? addUntilStalled : addUntilMoment)(old, scene);
+  const resume = scene.isLineStalled ? await pauseOutsideTransactions(old) : null;
   process.kill(pid, 'SIGSTOP');
   journal.note(`${old.name} is suspended ${moment}`);
   let hasAnswered = false;
-  const question = old.evaluate('0').then(() => (hasAnswered = true));
+  // The tab gets both commands when it wakes up.
+  const question = Promise.all([resume?.(), old.evaluate('0')]).then(() => (hasAnswered = true));
   question.catch(() => {}); // The driver gives up if the tab stays suspended for a minute.
 
   const startMs = performance.now();
   const visible = early ?? (await ann.open());
   await visible.driver.activate();
-  // The tab's last report may not have left its process, so one more transaction is allowed for.
-  const openCount = openTransactionCount(old, journal);
-  const limitMs = ARRIVAL_MS + (openCount + 1) * TRANSACTION_MS;
-  await eventually(`${visible.name} joins`, () => visible.evaluate('album.flush.name'), limitMs);
-  await finish(visible, `album.addSeveral('new', 2).then(album.flush)`, limitMs);
+  // The tab's last reports may still be on their way, so its transactions are counted during the wait.
+  const limit = (): number => ARRIVAL_MS + openTransactions(old, journal).length * TRANSACTION_MS;
+  await eventually(`${visible.name} joins`, () => visible.evaluate('album.flush.name'), limit);
+  await finish(visible, `album.addSeveral('new', 2).then(album.flush)`, limit);
   const sentMs = Math.round(performance.now() - startMs);
 
+  const open = openTransactions(old, journal);
   await bob.start();
   const reader = await openAlbum(bob);
   await check(reader, journal);
@@ -113,7 +117,7 @@ async function play(scene: Scene): Promise<string> {
   const count = await check(reader, journal);
 
   const other = early ? 'an open tab' : 'a new tab';
-  return `suspended ${moment} with ${openCount} open transactions, ${other} has sent all after ${sentMs} ms, ${count} entries`;
+  return `suspended ${moment} with the open transactions ${JSON.stringify(open)}, ${other} has sent all after ${sentMs} ms, ${count} entries`;
 }
 
 async function openAlbum(device: Device): Promise<MonkeyTab> {
@@ -123,14 +127,14 @@ async function openAlbum(device: Device): Promise<MonkeyTab> {
 }
 
 /** Awaits a promise of the page, which may take longer than the driver waits for an answer. */
-async function finish(tab: MonkeyTab, code: string, limitMs = ARRIVAL_MS): Promise<void> {
+async function finish(tab: MonkeyTab, code: string, limit: Limit = ARRIVAL_MS): Promise<void> {
   await tab.evaluate(`void (window.work = ${code})`);
-  await eventually(`${tab.name}: ${code}`, () => tab.evaluate('work'), limitMs);
+  await eventually(`${tab.name}: ${code}`, () => tab.evaluate('work'), limit);
 }
 
-function openTransactionCount(tab: MonkeyTab, journal: Journal): number {
+function openTransactions(tab: MonkeyTab, journal: Journal): string[] {
   const last = [...journal.logs.get(tab.name)!].findLast(line => line.includes(' transactions '));
-  return Number(last?.split(' ').at(-1) ?? 0);
+  return last ? (JSON.parse(last.slice(last.lastIndexOf('['))) as string[]) : [];
 }
 
 async function addUntilStalled(tab: MonkeyTab, { phones }: Scene): Promise<string> {
@@ -139,8 +143,13 @@ async function addUntilStalled(tab: MonkeyTab, { phones }: Scene): Promise<strin
   );
   await finish(tab, 'Promise.all([stalled, adding])');
   if (phones) await tab.evaluate('lock(true)');
-  await tab.until('album.openTransactionCount() === 0');
   return 'in a stalled upload';
+}
+
+/** A tab that only reported an idle moment could begin a transaction before the signal arrives. */
+function pauseOutsideTransactions(tab: MonkeyTab): Promise<() => Promise<void>> {
+  const paused = tab.driver.pauseWhen!('album.openTransactionCount() === 0');
+  return within(`${tab.name} has no open transaction`, ARRIVAL_MS, paused);
 }
 
 /** Begins to add entries, and resolves at a random time or after a random piece of an upload. Describes that moment. */

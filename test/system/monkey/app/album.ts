@@ -11,17 +11,33 @@ const PHOTO_BYTES = 1_500_000;
 /** Only a piece of a photo is this large. */
 const PIECE_BYTES_MIN = 100_000;
 
-let openCount = 0;
+/** Describes each open IndexedDB transaction of this tab. */
+const open = new Map<IDBTransaction, string>();
 let reportCount = 0;
-// oxlint-disable-next-line typescript/unbound-method -- It is applied to its object.
-const { transaction } = IDBDatabase.prototype;
+const reportOpen = (): void =>
+  report('transactions', `#${++reportCount} ${JSON.stringify([...open.values()])}`);
+
+// oxlint-disable-next-line typescript/unbound-method -- They are applied to their objects.
+const [transaction, commit] = [IDBDatabase.prototype.transaction, IDBTransaction.prototype.commit];
+
 IDBDatabase.prototype.transaction = function (...args) {
-  const count = (step: number): void =>
-    report('transactions', `#${++reportCount} ${(openCount += step)}`);
   const begun = transaction.apply(this, args);
-  count(1);
-  for (const end of ['complete', 'abort']) begun.addEventListener(end, () => count(-1));
+  open.set(begun, `${begun.mode} ${[...begun.objectStoreNames].join('+')}`);
+  reportOpen();
+
+  for (const end of ['complete', 'abort']) {
+    begun.addEventListener(end, () => {
+      open.delete(begun);
+      reportOpen();
+    });
+  }
   return begun;
+};
+
+IDBTransaction.prototype.commit = function () {
+  commit.call(this);
+  open.set(this, `${open.get(this)} (committing)`);
+  reportOpen();
 };
 
 const ring = await Tabring.join({
@@ -82,7 +98,7 @@ const album = {
       };
     }),
 
-  openTransactionCount: (): number => openCount,
+  openTransactionCount: (): number => open.size,
 
   async flush(): Promise<void> {
     await outbox(ring).flush();
