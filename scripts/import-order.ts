@@ -8,7 +8,7 @@ import { ROOT } from './root.ts';
 export const ORDER: readonly string[] = [
   ...inFolder('core', 'kernel ring routing messaging replication transaction peer'),
   ...inFolder('', 'runtime api index.ts simulation kit elements'),
-  ...inFolder('services', 'files collections objects queues streams management access'),
+  ...inFolder('services', 'files collections objects queues streams management access views'),
   ...inFolder('apps', 'drive backup sites cache grants yjs'),
   'src/react',
   'src/vue',
@@ -46,6 +46,7 @@ const PUBLIC = new Set([
   'src/elements/texts/logout.ts',
   'src/elements/texts/outbox.ts',
   'src/elements/texts/translator.ts',
+  'src/elements/texts/view.ts',
   // The SQL engine without the rest of collections, for the queries of management.
   'src/services/collections/sql/index.ts',
   // The ports through which clients and gateways share the code of collections.
@@ -54,6 +55,11 @@ const PUBLIC = new Set([
   'src/services/collections/remote/gateway-side.ts',
   // The port through which shared text rewrites its edits in the outbox.
   'src/services/collections/remote/text-side.ts',
+  // The ports of read links: to collections and files, and for the bindings of frameworks.
+  'src/services/collections/remote/view-side.ts',
+  'src/services/collections/remote/view-file-side.ts',
+  'src/services/files/attachments/view-side.ts',
+  'src/services/views/bind-view.ts',
   // The ports of attachments, which load on demand.
   'src/services/collections/remote/file-side.ts',
   'src/services/collections/remote/ledger-side.ts',
@@ -78,7 +84,7 @@ const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
 /** All that the signaling server imports: the frames, and its side of a vault, which the simulator runs too. */
 const SERVER_PROTOCOLS = inFolder(
   '',
-  'core/kernel/bytes.ts core/kernel/codec.ts core/kernel/errors.ts runtime/bootstrap/shard.ts runtime/tunnel/frames.ts runtime/vault/log/damage.ts runtime/vault/frames.ts runtime/vault/log/record-cipher.ts runtime/vault/server/stored-log.ts runtime/vault/server/vault-server.ts',
+  'core/kernel/bytes.ts core/kernel/codec.ts core/kernel/errors.ts runtime/bootstrap/shard.ts runtime/tunnel/frames.ts runtime/vault/log/damage.ts runtime/vault/frames.ts runtime/vault/log/record-cipher.ts runtime/vault/server/stored-log.ts runtime/vault/server/vault-server.ts runtime/vault/server/view-server.ts runtime/vault/view-protocol.ts',
 );
 
 /** A relative path after `from`, `import` or `import(`: values, types and dynamic imports alike. */

@@ -63,12 +63,12 @@ export function requireMethod(
   throw new Refusal(405, 'method-not-allowed', `The method must be ${methods.join(' or ')}.`);
 }
 
-/** The whole body as text; throws a `Refusal` if it is too large, broken off or not UTF-8. */
-export async function readBody(
+/** The whole body; throws a `Refusal` if it is too large or broken off. */
+export async function readBytes(
   request: IncomingMessage,
   response: ServerResponse,
   bytesMax: number,
-): Promise<string> {
+): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   try {
@@ -86,8 +86,18 @@ export async function readBody(
     response.setHeader('connection', 'close');
     throw new Refusal(413, 'too-large', `The request body must be at most ${bytesMax} bytes.`);
   }
+  return Buffer.concat(chunks);
+}
+
+/** The same as text; also throws a `Refusal` if it is not UTF-8. */
+export async function readBody(
+  request: IncomingMessage,
+  response: ServerResponse,
+  bytesMax: number,
+): Promise<string> {
+  const bytes = await readBytes(request, response, bytesMax);
   try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks));
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
   } catch {
     throw new Refusal(400, 'malformed', 'The request body must be UTF-8.');
   }

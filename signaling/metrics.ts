@@ -12,6 +12,7 @@ const METRICS = {
   networks: ['networks', 'Networks with a connected or expected page.'],
   tunnels: ['tunnels', 'Open tunnels.'],
   tunnelBytes: ['tunnel_bytes_total', 'Bytes that tunnels have carried.'],
+  readers: ['readers', 'Readers of views that wait for a change, or are being answered.'],
   vaults: ['vaults', 'Stored vaults.'],
   vaultBytes: ['vault_bytes', 'Size of all stored vaults, without their files.'],
   vaultFileBytes: ['vault_file_bytes', 'Size of the files in all vaults.'],

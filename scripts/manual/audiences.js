@@ -41,6 +41,8 @@ export const AUDIENCES = [
       'tabring/streams',
       'tabring/streams/elements',
       'tabring/time',
+      'tabring/views',
+      'tabring/views/elements',
       'tabring/yjs',
     ],
   },

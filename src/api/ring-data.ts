@@ -28,7 +28,7 @@ import type { ReplicaSnapshot } from './monitoring/snapshot.ts';
 import type { Conflict } from './conflicts/conflict.ts';
 import type { ConflictList } from './conflicts/conflict-list.ts';
 import type { RingParts } from './ring-parts.ts';
-import { isByLibrary, setWrites, trackWrite } from './lifecycle/open-writes.ts';
+import { PARTS, isByLibrary, setWrites, trackWrite } from './lifecycle/open-writes.ts';
 import { setProgress } from './lifecycle/progress.ts';
 
 const conflictsPart = new Part(() => import('./conflicts/conflict-list.ts'));
@@ -43,6 +43,7 @@ export abstract class RingData extends EventTarget {
     super();
     this.#parts = parts;
     setWrites(this, parts.writes);
+    Object.defineProperty(this, PARTS, { value: parts });
     setProgress(this, () => {
       const { progress, session } = parts.supervisor;
       return `${progress} ${session?.driver?.peer.keeper?.observing.line.movedMs}`;

@@ -5,6 +5,7 @@ import type { HTMLAttributes, PublicProps } from 'vue';
 /** The events of each element. */
 interface Events {
   'tab-ring': 'ringready' | 'ringerror';
+  'tab-view': 'viewchange';
   'ring-status': never;
   'ring-view': 'peerselect';
   'ring-overview': 'peerselect';

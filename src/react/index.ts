@@ -16,3 +16,4 @@ export { useRow, useRows, type RowState } from './use-rows.ts';
 export { useSearch, type SearchState } from './use-search.ts';
 export { useBroadcast, usePlayer } from './use-stream.ts';
 export { useUndo } from './use-undo.ts';
+export { useView, type OpenedView } from './use-view.ts';

@@ -9,6 +9,9 @@ import { guardUnload } from './unload-guard.ts';
 /** A registered symbol, because a service may come from another bundle than its ring. */
 const WRITES = Symbol.for('tabring/writes');
 
+/** Under this key a ring has its parts, for `tabring/views`. That layer must not import the ring, which readers lack. */
+export const PARTS = Symbol.for('tabring/parts');
+
 /** Marks the options of a call that the library makes itself. Such a call does not count. */
 export const BY_LIBRARY = Symbol.for('tabring/by-library');
 
@@ -29,6 +32,8 @@ export interface OpenWrites {
   files?: Unsent & { readonly count: number };
   /** Called when that number may have changed. */
   onFiles?: () => void;
+  /** What follows the last write, such as publishing a view. They never reject, and limit their own time. */
+  lastSteps?: Set<() => Promise<void>>;
 }
 
 /** The saved edits that an owner can send. Those that wait for another page or another network do not count. */
@@ -94,18 +99,19 @@ export async function trackWrite<T>(
 }
 
 /** Whether `writesEnded` has anything to wait for. */
-export function hasWrites({ ends, unsent, files }: OpenWrites): boolean {
-  return ends.size > 0 || [unsent, files].some(each => each?.has(true));
+export function hasWrites({ ends, unsent, files, lastSteps }: OpenWrites): boolean {
+  return ends.size > 0 || !!lastSteps?.size || [unsent, files].some(each => each?.has(true));
 }
 
 /**
  * Resolves when the present writes have ended, and those that began meanwhile: an edit that is saved only in memory is
  * followed by its commit. It waits for no later ones, because a page may write without a pause. Then it waits for the
- * outbox and the files, while the network answers.
+ * outbox and the files, while the network answers, and for the last steps.
  */
 export async function writesEnded(writes: OpenWrites): Promise<void> {
   await Promise.all(writes.ends);
   await Promise.all(writes.ends);
   await writes.unsent?.sent(true);
   await writes.files?.sent(true);
+  for (const step of writes.lastSteps ?? []) await step();
 }

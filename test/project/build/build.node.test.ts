@@ -142,6 +142,11 @@ describe('the build', () => {
     expect(importsOf('files-worker.js').files.join(' ')).not.to.match(/chunks\/(ring|base)-/);
   });
 
+  it('loads no code of a ring for the reader of a view', () => {
+    const { files } = importsOf('views.js', 'views-elements.js', 'collections.js');
+    expect(files.join(' ')).not.to.match(/chunks\/(ring|peer)-/);
+  });
+
   it('defines only the elements of the entries that a page imports', async () => {
     const tagsOf = async (...entries: string[]): Promise<string[]> => {
       const root = join(folder, 'page-of-elements');

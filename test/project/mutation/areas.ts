@@ -36,6 +36,7 @@ import { dependenciesArea, offlineArea } from './offline.ts';
 import { outageArea } from './outage.ts';
 import { phonesArea } from './phones.ts';
 import { queuesArea } from './queues.ts';
+import { readLinksArea } from './read-links.ts';
 import { readsArea } from './reads.ts';
 import { registersArea } from './registers.ts';
 import { relaysArea } from './relays.ts';
@@ -114,6 +115,7 @@ export const AREAS: readonly Area[] = [
   offlineArea,
   dependenciesArea,
   historyArea,
+  readLinksArea,
   accessArea,
   attachmentGuardsArea,
   attachmentTransferArea,

@@ -229,7 +229,7 @@ export async function forEachRow(
   }
 }
 
-function partitionOf(id: string): string {
+export function partitionOf(id: string): string {
   return `tabring/files/${id.charAt(0)}`;
 }
 

@@ -1,0 +1,208 @@
+import { VaultRefusal } from '../frames.ts';
+import { VIEW_PIECES, type ViewAnswer } from '../view-protocol.ts';
+import type { StoredFiles } from './stored-log.ts';
+
+/*
+ * The pieces of a view share the first half of their names. The second half is one of these:
+ *
+ *   000000000000 000000000000000000 00   exists unless the view is outdated
+ *   SERIAL       000000000000000000 00   a head: the text "TAG ID COUNT"
+ *   SERIAL       ID                 NN   part NN of the sealed view, from 01
+ *   ffffffffffff 000000000000000000 00   the head of a withdrawn view
+ *
+ * They are ordinary pieces, so servers of earlier releases, backups and the quota treat them like those of a file.
+ */
+
+const PART_BYTES = 256 * 1024;
+const SERIAL_CHARS = 12;
+const ID_CHARS = 18;
+const HEAD_END = '0'.repeat(ID_CHARS + 2);
+const NO_SERIAL = '0'.repeat(SERIAL_CHARS);
+const WITHDRAWN_SERIAL = 'f'.repeat(SERIAL_CHARS);
+const HEAD_TEXT = /^([\da-f]+) ([\da-f]{18}) ([1-4])$/;
+
+/** A reading is repeated if a replacement has deleted its pieces meanwhile. */
+const READING_COUNT_MAX = 4;
+
+/** A piece cannot be empty. */
+const MARKER = new Uint8Array(1);
+
+/** What one listing has found. */
+type Found = {
+  readonly answer: ViewAnswer;
+  /** Of the highest head. */
+  readonly serial: string;
+  /** The parts that this head names. */
+  readonly parts: readonly string[];
+  readonly names: readonly string[];
+};
+
+/** The start of the names of all views under one token of the vault. */
+export function epochPrefixOf(epoch: string): string {
+  return VIEW_PIECES + epoch.slice(0, 4);
+}
+
+/**
+ * One view among the pieces of a vault's files. Several processes may change it at once.
+ *
+ * Invariants:
+ * 1. The head with the highest serial counts, and its parts are durable before it. So a replacement is atomic.
+ * 2. A piece never changes. So of two writers that have seen one serial, only one stores the next head.
+ * 3. Marking a view as outdated only deletes. So it works when the quota is full.
+ */
+export class StoredView {
+  readonly #files: StoredFiles;
+  readonly #prefix: string;
+
+  constructor(files: StoredFiles, address: string) {
+    this.#files = files;
+    this.#prefix = epochPrefixOf(address) + address.slice(-16);
+  }
+
+  /** The status and the tag. */
+  async look(): Promise<ViewAnswer> {
+    return (await this.#find()).answer;
+  }
+
+  /** The same with the sealed view. */
+  async load(): Promise<ViewAnswer> {
+    for (let count = 0; count < READING_COUNT_MAX; count++) {
+      const { answer, parts } = await this.#find();
+      if (parts.length === 0) return answer;
+
+      const bytes = await this.#join(parts);
+      if (bytes) return { ...answer, bytes };
+    }
+    return { status: 'busy', tag: '' };
+  }
+
+  /** `hash` is that of the bytes, in hex. A view that does not fit leaves the former one, marked as outdated. */
+  async replace(
+    { former, tag, bytes }: { former: string; tag: string; bytes: Uint8Array },
+    hash: string,
+  ): Promise<ViewAnswer> {
+    const found = await this.#find();
+    if (found.answer.status === 'withdrawn') return found.answer;
+    if (found.answer.tag !== former) return { status: 'conflict', tag: '' };
+
+    const serial = (parseInt(found.serial, 16) + 1).toString(16).padStart(SERIAL_CHARS, '0');
+    const id = hash.slice(0, ID_CHARS);
+    const parts = this.#partsOf(serial, id, Math.ceil(bytes.length / PART_BYTES));
+    const head = new TextEncoder().encode(`${tag} ${id} ${parts.length}`);
+    const pieces = parts.map((name, at): [string, Uint8Array] => {
+      return [name, bytes.subarray(at * PART_BYTES, (at + 1) * PART_BYTES)];
+    });
+    if (!(await this.#putAll([...pieces, [this.#headOf(serial), head]]))) {
+      await this.#files.delete([this.#freshName, ...parts]);
+      return { status: 'full', tag: '' };
+    }
+
+    const { answer, names } = await this.#tidy();
+    if (answer.tag !== tag) return { status: 'conflict', tag: '' };
+
+    const isFresh =
+      names.includes(this.#freshName) || (await this.#putAll([[this.#freshName, MARKER]]));
+    return isFresh ? { status: 'shown', tag } : { status: 'full', tag: '' };
+  }
+
+  async outdate(former: string): Promise<ViewAnswer> {
+    const { answer } = await this.#find();
+    if (answer.tag !== former) return { status: 'conflict', tag: '' };
+    if (answer.status !== 'shown') return answer;
+
+    await this.#files.delete([this.#freshName]);
+    return { status: 'outdated', tag: former };
+  }
+
+  /** Leaves only a marker. The answer is `missing` if the quota has no room even for that. */
+  async withdraw(): Promise<ViewAnswer> {
+    const marker: [string, Uint8Array] = [this.#headOf(WITHDRAWN_SERIAL), MARKER];
+    const { answer, names } = await this.#find();
+    if (answer.status !== 'withdrawn' && !(await this.#putAll([marker]))) {
+      await this.#files.delete(names);
+      await this.#putAll([marker]);
+    }
+    return (await this.#tidy()).answer;
+  }
+
+  get #freshName(): string {
+    return this.#headOf(NO_SERIAL);
+  }
+
+  #headOf(serial: string): string {
+    return this.#prefix + serial + HEAD_END;
+  }
+
+  #partsOf(serial: string, id: string, count: number): string[] {
+    return Array.from({ length: count }, (_, at) => `${this.#prefix}${serial}${id}0${at + 1}`);
+  }
+
+  #serialOf(name: string): string {
+    return name.slice(this.#prefix.length, this.#prefix.length + SERIAL_CHARS);
+  }
+
+  /** A view with a damaged head or a lost part counts as missing, so that a member publishes it again. */
+  async #find(): Promise<Found> {
+    for (let count = 1; ; count++) {
+      const names = await this.#files.list(this.#prefix, '');
+      const head = names.findLast(name => name.endsWith(HEAD_END)) ?? this.#freshName;
+      const serial = this.#serialOf(head);
+      const without = (status: 'missing' | 'withdrawn'): Found => {
+        return { answer: { status, tag: '' }, serial, parts: [], names };
+      };
+      if (serial === NO_SERIAL) return without('missing');
+      if (serial === WITHDRAWN_SERIAL) return without('withdrawn');
+
+      const text = new TextDecoder().decode((await this.#files.get(head)) ?? MARKER);
+      const [, tag, id = '', partCount] = HEAD_TEXT.exec(text) ?? [];
+      const parts = this.#partsOf(serial, id, Number(partCount ?? 0));
+      if (tag && parts.every(part => names.includes(part))) {
+        const status = names.includes(this.#freshName) ? 'shown' : 'outdated';
+        return { answer: { status, tag }, serial, parts, names };
+      }
+      if (count === READING_COUNT_MAX) return without('missing');
+    }
+  }
+
+  /** Deletes what the highest head has made obsolete. Parts with a higher serial belong to a write under way. */
+  async #tidy(): Promise<Found> {
+    const found = await this.#find();
+    const kept = [this.#headOf(found.serial), ...found.parts];
+    if (found.answer.status !== 'withdrawn') kept.push(this.#freshName);
+
+    const obsolete = found.names.filter(
+      name => !kept.includes(name) && this.#serialOf(name) <= found.serial,
+    );
+    if (obsolete.length > 0) await this.#files.delete(obsolete);
+    return found;
+  }
+
+  /** Stores the pieces in order. False if the quota has no room for one of them. */
+  async #putAll(pieces: readonly (readonly [string, Uint8Array])[]): Promise<boolean> {
+    try {
+      for (const [name, bytes] of pieces) await this.#files.put(name, bytes);
+      return true;
+    } catch (error) {
+      if (error instanceof VaultRefusal && error.code === 'full') return false;
+      throw error;
+    }
+  }
+
+  /** Null if a part is gone. */
+  async #join(names: readonly string[]): Promise<Uint8Array | null> {
+    const parts: Uint8Array[] = [];
+    for (const name of names) {
+      const part = await this.#files.get(name);
+      if (!part) return null;
+      parts.push(part);
+    }
+
+    const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
+    let offset = 0;
+    for (const part of parts) {
+      bytes.set(part, offset);
+      offset += part.length;
+    }
+    return bytes;
+  }
+}

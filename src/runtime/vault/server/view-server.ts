@@ -1,0 +1,185 @@
+import { BLOB_NAME_COUNT_MAX, VaultRefusal } from '../frames.ts';
+import {
+  EPOCH_CHARS,
+  VIEW_PIECES,
+  type MemberAction,
+  type MemberRequest,
+  type ReaderRequest,
+  type ViewAnswer,
+  type ViewPlace,
+} from '../view-protocol.ts';
+import type { StoredFiles } from './stored-log.ts';
+import { epochPrefixOf, StoredView } from './stored-view.ts';
+import { ViewAudience } from './view-audience.ts';
+
+/** A vault as views need it. */
+export interface ViewVault {
+  /** The hashes of its tokens so far, the present one last. */
+  readonly tokens: readonly string[];
+  readonly isDeleted: boolean;
+  /** Whether it has a log that is not ended. */
+  readonly isInUse: boolean;
+  useFiles<Result>(
+    purpose: 'read' | 'write',
+    work: (files: StoredFiles) => Promise<Result>,
+  ): Promise<Result>;
+}
+
+export interface ViewPorts {
+  /** `network` is the hash of its name. Null if it has no vault. */
+  vaultOf(network: string): Promise<ViewVault | null>;
+  /** SHA-256 in hex. */
+  hashOf(bytes: Uint8Array): string;
+  /** Bounds how much of the storage all readers together use at once. */
+  inReadersTurn<Result>(work: () => Promise<Result>): Promise<Result>;
+  after(delayMs: number, callback: () => void): () => void;
+  /** Gets errors other than refusals of the storage, which reports those itself. */
+  onError(error: unknown): void;
+}
+
+type Place = Pick<ViewPlace, 'network' | 'address'>;
+
+/** Answers the members and the readers of all views. It knows no transport, so the simulator runs it too. */
+export class ViewServer {
+  readonly #ports: ViewPorts;
+  /** By network and address, while a reader has a request open. */
+  readonly #audiences = new Map<string, ViewAudience>();
+
+  constructor(ports: ViewPorts) {
+    this.#ports = ports;
+  }
+
+  /** The signal fires when the reader has left. Never rejects. */
+  async ofReader(place: Place, request: ReaderRequest, signal: AbortSignal): Promise<ViewAnswer> {
+    if (request.type === 'piece') return this.#getPiece(place, request.name);
+
+    const key = keyOf(place);
+    const audience = this.#audiences.get(key) ?? this.#createAudience(place);
+    this.#audiences.set(key, audience);
+    audience.requestCount += 1;
+    try {
+      return await audience.read(request.known, request.waits, signal);
+    } finally {
+      audience.requestCount -= 1;
+      if (audience.requestCount === 0) this.#audiences.delete(key);
+    }
+  }
+
+  /** Never rejects. */
+  async ofMember(place: Place, request: MemberRequest): Promise<ViewAnswer> {
+    const answer = await this.#inVault(place, async vault => {
+      const token = this.#ports.hashOf(request.token);
+      if (token !== vault.tokens.at(-1)) return { status: 'refused', tag: '' };
+
+      const purpose = request.type === 'look' ? 'read' : 'write';
+      return vault.useFiles(purpose, files => this.#carryOut(files, place.address, request));
+    });
+
+    if (request.type !== 'look') void this.#audiences.get(keyOf(place))?.look();
+    return answer;
+  }
+
+  /** The network's secret has changed, or its vault is deleted: tells its readers, and deletes the ended views. Never rejects. */
+  async review(network: string): Promise<void> {
+    for (const [key, audience] of this.#audiences) {
+      if (key.startsWith(`${network}/`)) void audience.look();
+    }
+
+    try {
+      const vault = await this.#ports.vaultOf(network);
+      const epoch = vault?.isInUse ? vault.tokens.at(-1) : undefined;
+      if (epoch) await vault?.useFiles('write', files => deleteEnded(files, epoch));
+    } catch (error) {
+      this.#report(error); // The next new view deletes them.
+    }
+  }
+
+  /** Looks for what other processes have published, one view at a time. Never rejects. */
+  async survey(): Promise<void> {
+    for (const audience of [...this.#audiences.values()]) {
+      if (audience.isWaiting) await audience.look();
+    }
+  }
+
+  async #carryOut(files: StoredFiles, address: string, action: MemberAction): Promise<ViewAnswer> {
+    const view = new StoredView(files, address);
+    switch (action.type) {
+      case 'look':
+        return view.look();
+      case 'put':
+        // The server may have stopped between a change of the secret and its `review`.
+        if (action.former === '') await deleteEnded(files, address);
+        return view.replace(action, this.#ports.hashOf(action.bytes));
+      case 'outdate':
+        return view.outdate(action.former);
+      default:
+        return view.withdraw();
+    }
+  }
+
+  /** Only a reader of a view that has not ended gets pieces. Their names follow from the keys in that view. */
+  #getPiece(place: Place, name: string): Promise<ViewAnswer> {
+    return this.#read(place, async (view, files) => {
+      const answer = await view.look();
+      const mayRead = answer.tag !== '' && !name.startsWith(VIEW_PIECES);
+      const bytes = mayRead ? await files.get(name) : null;
+      return bytes ? { ...answer, bytes } : answer;
+    });
+  }
+
+  #createAudience(place: Place): ViewAudience {
+    return new ViewAudience({
+      look: () => this.#read(place, view => view.look()),
+      load: () => this.#read(place, view => view.load()),
+      after: (delayMs, callback) => this.#ports.after(delayMs, callback),
+    });
+  }
+
+  #read(
+    place: Place,
+    work: (view: StoredView, files: StoredFiles) => Promise<ViewAnswer>,
+  ): Promise<ViewAnswer> {
+    const read = (vault: ViewVault): Promise<ViewAnswer> =>
+      vault.useFiles('read', files => work(new StoredView(files, place.address), files));
+    return this.#ports.inReadersTurn(() => this.#inVault(place, read));
+  }
+
+  /** Calls `work` only if the address belongs to the vault's present token. */
+  async #inVault(
+    { network, address }: Place,
+    work: (vault: ViewVault) => Promise<ViewAnswer>,
+  ): Promise<ViewAnswer> {
+    try {
+      const vault = await this.#ports.vaultOf(network);
+      if (vault?.isDeleted) return { status: 'vault-deleted', tag: '' };
+
+      const epoch = address.slice(0, EPOCH_CHARS);
+      const at = vault?.tokens.findLastIndex(token => token.startsWith(epoch)) ?? -1;
+      if (!vault || at < 0) return { status: 'missing', tag: '' };
+      if (at < vault.tokens.length - 1) return { status: 'secret-changed', tag: '' };
+      return vault.isInUse ? await work(vault) : { status: 'missing', tag: '' };
+    } catch (error) {
+      this.#report(error);
+      return { status: 'busy', tag: '' };
+    }
+  }
+
+  #report(error: unknown): void {
+    if (!(error instanceof VaultRefusal)) this.#ports.onError(error);
+  }
+}
+
+function keyOf({ network, address }: Place): string {
+  return `${network}/${address}`;
+}
+
+/** Deletes the views of all other epochs than this one. */
+async function deleteEnded(files: StoredFiles, epoch: string): Promise<void> {
+  const present = epochPrefixOf(epoch);
+  let names = [VIEW_PIECES.padEnd(64, '0')];
+  do {
+    names = await files.list('', names.at(-1) ?? '');
+    const ended = names.filter(name => !name.startsWith(present));
+    if (ended.length > 0) await files.delete(ended);
+  } while (names.length === BLOB_NAME_COUNT_MAX);
+}

@@ -1,0 +1,156 @@
+import * as v from 'valibot';
+import type { Tabring, TransactionPartition } from '../../../index.ts';
+import { asUpkeep } from '../../../kit/transactions.ts';
+import { membershipOf } from '../../../kit/views.ts';
+import type { Bytes } from '../read-secret.ts';
+import type { SigningKeys } from '../sealed-view.ts';
+
+/*
+ * The entries of a view in the partition `tabring/views`:
+ *
+ *   NAME/k/SECRET   the key pair of a link
+ *   NAME/w/SECRET   the link is withdrawn
+ *   NAME/v/VERSION  a page of this version has published
+ *
+ * Each fact has an entry of its own, so a merge of two networks loses none. It may leave a view with two links.
+ */
+
+const PARTITION = 'tabring/views';
+
+/** Members repeat this many withdrawals, in case the server's folder is put back. */
+const WITHDRAWN_COUNT_MAX = 4;
+
+const bytes = v.custom<Bytes>(value => value instanceof Uint8Array);
+
+/** `keyId` names the network's secret under which an entry was made. It is void under any other. */
+const keysEntry = v.object({ keyId: v.string(), publicKey: bytes, privateKey: bytes });
+const withdrawnEntry = v.object({ keyId: v.string(), serial: v.number() });
+
+export type Link = SigningKeys & { readonly secret: string };
+
+export interface Records {
+  /** The links that have not ended. */
+  readonly links: readonly Link[];
+  /** The secrets of the last withdrawn links, the latest one last. */
+  readonly withdrawn: readonly string[];
+  /** The highest version that has published. */
+  readonly version: number;
+}
+
+type Found = Records & { readonly lastSerial: number; readonly sortKeys: readonly string[] };
+
+/** What the ring stores about one view. */
+export class LinkRecords {
+  readonly #ring: Tabring;
+  readonly #prefix: string;
+
+  constructor(ring: Tabring, name: string) {
+    this.#ring = ring;
+    this.#prefix = `${encodeURIComponent(name)}/`;
+  }
+
+  /** A linearizable read. */
+  read(): Promise<Records> {
+    return this.#find(this.#ring.partition(PARTITION));
+  }
+
+  /** Calls back if there are entries, and when they change. Returns an unsubscribe function. */
+  observe(listener: () => void): () => void {
+    const range = { from: this.#prefix, to: `${this.#prefix}z` };
+    return this.#ring.partition(PARTITION).observe(range, changes => {
+      if (changes.length > 0) listener();
+    });
+  }
+
+  /** Stores the link, unless the view has one. */
+  add({ secret, publicKey, privateKey }: Link, keyId: string): Promise<void> {
+    return this.#change((partition, found) => {
+      if (found.links.length > 0) return;
+      partition.put(this.#keyOf('k', secret), { keyId, publicKey, privateKey });
+      this.#keepOnly(partition, found, found.withdrawn);
+    });
+  }
+
+  /** Withdraws the link with this secret, or all links. */
+  withdraw(secret?: string): Promise<void> {
+    return this.#change((partition, found) => {
+      const all = found.links.map(link => link.secret);
+      const ending = all.filter(each => secret === undefined || each === secret);
+      if (ending.length === 0) return;
+
+      const entry = { keyId: this.#keyId, serial: found.lastSerial + 1 };
+      for (const each of ending) partition.put(this.#keyOf('w', each), entry);
+      const kept = all.filter(each => !ending.includes(each));
+      this.#keepOnly(partition, found, found.withdrawn.slice(1 - WITHDRAWN_COUNT_MAX), kept);
+    });
+  }
+
+  raiseVersion(version: number): Promise<void> {
+    return this.#change((partition, found) => {
+      if (found.version >= version) return;
+      partition.put(this.#keyOf('v', version), true);
+      partition.delete(this.#keyOf('v', found.version));
+    });
+  }
+
+  get #keyId(): string {
+    return membershipOf(this.#ring)?.keyId ?? '';
+  }
+
+  #keyOf(kind: 'k' | 'w' | 'v', id: string | number): string {
+    return `${this.#prefix}${kind}/${id}`;
+  }
+
+  /** Deletes the entries of all other links, which include those of earlier secrets. */
+  #keepOnly(
+    partition: TransactionPartition,
+    { sortKeys }: Found,
+    withdrawn: readonly string[],
+    links: readonly string[] = [],
+  ): void {
+    const kept = new Set([
+      ...withdrawn.map(id => this.#keyOf('w', id)),
+      ...links.map(id => this.#keyOf('k', id)),
+    ]);
+    for (const sortKey of sortKeys) {
+      const isVersion = sortKey.startsWith(this.#keyOf('v', ''));
+      if (!isVersion && !kept.has(sortKey)) partition.delete(sortKey);
+    }
+  }
+
+  /** A link must end in a full vault too. */
+  #change(change: (partition: TransactionPartition, found: Found) => void): Promise<void> {
+    return asUpkeep(this.#ring).transaction(async tx => {
+      const partition = tx.partition(PARTITION);
+      change(partition, await this.#find(partition));
+    });
+  }
+
+  async #find(partition: Pick<TransactionPartition, 'range'>): Promise<Found> {
+    const { entries } = await partition.range({ prefix: this.#prefix, limit: 1_000 });
+    const keyId = this.#keyId;
+    const links: Link[] = [];
+    const ended: { secret: string; serial: number }[] = [];
+    let version = 0;
+    for (const [sortKey, value] of entries) {
+      const [, kind, id = ''] = sortKey.split('/');
+      if (kind === 'v') version = Math.max(version, Number(id) || 0);
+      if (kind === 'k' && v.is(keysEntry, value) && value.keyId === keyId) {
+        links.push({ secret: id, publicKey: value.publicKey, privateKey: value.privateKey });
+      }
+      if (kind === 'w' && v.is(withdrawnEntry, value) && value.keyId === keyId) {
+        ended.push({ secret: id, serial: value.serial });
+      }
+    }
+
+    ended.sort((a, b) => a.serial - b.serial);
+    const withdrawn = ended.map(({ secret }) => secret);
+    return {
+      links: links.filter(({ secret }) => !withdrawn.includes(secret)),
+      withdrawn,
+      version,
+      lastSerial: ended.at(-1)?.serial ?? 0,
+      sortKeys: entries.map(([sortKey]) => sortKey),
+    };
+  }
+}

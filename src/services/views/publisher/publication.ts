@@ -1,0 +1,140 @@
+import type { Tabring } from '../../../index.ts';
+import { closing, Resource, type Closing } from '../../../kit/closing.ts';
+import type { ViewError } from '../../../kit/errors.ts';
+import { reporterOf } from '../../../kit/listeners.ts';
+import { reportOutsideWrite } from '../../../kit/transactions.ts';
+import { unlessAborted, withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
+import { trackWrite } from '../../../kit/writes.ts';
+import type { BackgroundOptions, LiveFunction } from '../../collections/index.ts';
+import { checks, ReadLinkError } from '../errors.ts';
+import { Publisher } from './publisher.ts';
+
+const NAME_BYTES_MAX = 64;
+
+/** The rows of a view, by the names of the collections in which readers find them. Each row needs its key field. */
+export type PublishedRows = Readonly<Record<string, readonly object[]>>;
+
+/** Options of `publish`. */
+export interface PublishOptions extends BackgroundOptions {
+  /** Raise it when the function shows less. Pages with a lower version then stop publishing. Default 0. */
+  readonly version?: number | undefined;
+}
+
+type Shared = { readonly publisher: Publisher; userCount: number };
+
+const sharedByRing = new WeakMap<Tabring, Map<string, Shared>>();
+
+/**
+ * Keeps the rows that `read` returns on the vault's server, for the readers of a link. Nothing is published until the view
+ * has a link. Call it in every page that writes these rows. If a page calls it again with this name, the later function
+ * counts.
+ *
+ * ```ts
+ * const shown = publish(ring, 'public', async tx => ({ games: await games.in(tx).where({}).all() }));
+ * const link = `${location.origin}/#${await shown.link()}`;
+ * ```
+ */
+export function publish(
+  ring: Tabring,
+  name: string,
+  read: LiveFunction<PublishedRows>,
+  options: PublishOptions = {},
+): Publication {
+  return new Publication(ring, name, read, options);
+}
+
+/** A view that this page publishes, until it is closed or its ring is left. Created by `publish`. */
+export class Publication extends Resource {
+  /** The name that was passed to `publish`. */
+  readonly name: string;
+  readonly #ring: Tabring;
+  readonly #shared: Shared;
+  #closed: Closing | undefined;
+
+  /** Use `publish` to create this object. */
+  constructor(
+    ring: Tabring,
+    name: string,
+    read: LiveFunction<PublishedRows>,
+    options: PublishOptions,
+  ) {
+    super();
+    this.#ring = checks.ring(ring);
+    this.name = checks.text('name', name, NAME_BYTES_MAX).toWellFormed();
+    const { version = 0, onError } = checks.object('options', options);
+    checks.optional('function', { onError });
+    const declaration = {
+      read: checks.type('the third argument of publish', read, 'function'),
+      version: checks.integer('version', version, [0, Number.MAX_SAFE_INTEGER]),
+      reporter: reporterOf(ring.environment, onError),
+    };
+
+    const all = sharedByRing.get(ring) ?? new Map<string, Shared>();
+    const known = all.get(name);
+    if (known && !known.publisher.stopped.aborted) {
+      known.publisher.declare(declaration);
+      this.#shared = known;
+    } else {
+      this.#shared = { publisher: new Publisher(ring, this.name, declaration), userCount: 0 };
+    }
+    this.#shared.userCount += 1;
+    sharedByRing.set(ring, all.set(name, this.#shared));
+  }
+
+  /** Why this tab's last attempt to publish has failed; null if it has not. */
+  get error(): ViewError | null {
+    return this.#shared.publisher.error;
+  }
+
+  /**
+   * Resolves to the secret of the view's link, once the server has the rows. It makes a link if there is none. All members
+   * get the same secret. Rejects with `unsupported`, `unreachable`, `too-large`, `store-full` or `outdated`.
+   */
+  link(options: WaitOptions = {}): Promise<string> {
+    return this.#call('link', options, (publisher, signal) => publisher.link(signal));
+  }
+
+  /**
+   * Ends the link for good, and deletes the view from the server. The next `link` makes another one. If it rejects with
+   * `unreachable`, no later row is published, and a member's page deletes the view when the server answers.
+   */
+  withdraw(options: WaitOptions = {}): Promise<void> {
+    return this.#call('withdraw', options, publisher => publisher.withdraw());
+  }
+
+  /** Publishes what has changed, and then stops publishing in this page. The link stays. */
+  close(): Closing {
+    this.#closed ??= closing(this.#ring.environment, this.#release());
+    return this.#closed;
+  }
+
+  async #release(): Promise<void> {
+    const shared = this.#shared;
+    shared.userCount -= 1;
+    if (shared.userCount === 0) await shared.publisher.flush();
+    if (shared.userCount === 0) shared.publisher.stop(closedError());
+  }
+
+  async #call<Result>(
+    method: string,
+    options: WaitOptions,
+    work: (publisher: Publisher, signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    reportOutsideWrite(`${method} of a publication`);
+    const { publisher } = this.#shared;
+    if (this.#closed) throw closedError();
+    publisher.stopped.throwIfAborted();
+
+    const limited = withTimeout(
+      this.#ring.environment,
+      checks.wait(options),
+      ReadLinkError,
+      signal => unlessAborted(work(publisher, signal), publisher.stopped, reason => reason),
+    );
+    return trackWrite(this.#ring, limited);
+  }
+}
+
+function closedError(): ReadLinkError {
+  return new ReadLinkError('aborted', 'the publication is closed');
+}

@@ -1,0 +1,73 @@
+import { isRecord, kindOf } from '../../kit/checks.ts';
+import { decode, encodeEnvelope, ENVELOPE_DEPTH_MAX, isValue } from '../../kit/codec.ts';
+import type { StoredRow } from '../collections/remote/view-side.ts';
+import { ReadLinkError } from './errors.ts';
+
+/** The most that a view may have before compression. A reader stops unpacking there. */
+export const BODY_BYTES_MAX = 16 * 2 ** 20;
+
+/** Each field name, value, row and list is a part. An empty list takes one byte here, and dozens in a reader's memory. */
+export const BODY_PART_COUNT_MAX = 2_000_000;
+
+/** The codec's limit for one text, one array of bytes, or one list. */
+const FIELD_BYTES_MAX = 2 * 2 ** 20;
+
+const SHAPE = { depthMax: ENVELOPE_DEPTH_MAX, partCountMax: BODY_PART_COUNT_MAX };
+const FILE_KEY = /^[\da-f]{64}$/;
+
+/** What a view shows. */
+export type Body = {
+  /** The rows of each collection, by its name. */
+  readonly tables: Readonly<Record<string, readonly StoredRow[]>>;
+  /** By the id of an attachment: the bytes of a tiny file, or the keys of its pieces in the vault. */
+  readonly files: Readonly<Record<string, Uint8Array | readonly string[]>>;
+};
+
+/** Checks what the function of `publish` has returned. Throws `invalid-argument`. */
+export function checkTables(tables: unknown): Body['tables'] {
+  if (!isRecord(tables)) {
+    const text = `the function of publish must return an object with arrays of rows, got ${kindOf(tables)}`;
+    throw new ReadLinkError('invalid-argument', text);
+  }
+
+  for (const [name, rows] of Object.entries(tables)) {
+    if (isRows(rows) && isValue(rows, ENVELOPE_DEPTH_MAX - 2)) continue;
+    const text = `the published ${name} must be an array of rows with plain data, and without undefined`;
+    throw new ReadLinkError('invalid-argument', text);
+  }
+  return tables as Body['tables'];
+}
+
+export function encodeBody(body: Body): Uint8Array {
+  return encodeEnvelope(body);
+}
+
+/** Whether readers accept what `encodeBody` has made. Each part takes a byte, so a small body needs no trial. */
+export function isWithinLimits(bytes: Uint8Array): boolean {
+  const isSmall = bytes.length <= Math.min(BODY_PART_COUNT_MAX, FIELD_BYTES_MAX);
+  return isSmall || parseBody(bytes) !== null;
+}
+
+/** Null for anything but a body within the limits. Never throws. */
+export function parseBody(bytes: Uint8Array): Body | null {
+  const body: unknown = decode(bytes, BODY_BYTES_MAX, SHAPE)?.value;
+  if (!isPlain(body)) return null;
+
+  const { tables, files } = body;
+  const hasTables = isPlain(tables) && Object.values(tables).every(isRows);
+  const hasFiles = isPlain(files) && Object.values(files).every(isFileSource);
+  return hasTables && hasFiles ? ({ tables, files } as Body) : null;
+}
+
+function isPlain(value: unknown): value is Record<string, unknown> {
+  return isRecord(value) && !ArrayBuffer.isView(value);
+}
+
+function isRows(value: unknown): boolean {
+  return Array.isArray(value) && value.every(isPlain);
+}
+
+function isFileSource(value: unknown): boolean {
+  if (!Array.isArray(value)) return value instanceof Uint8Array;
+  return value.every(key => typeof key === 'string' && FILE_KEY.test(key));
+}
