@@ -5,6 +5,7 @@ import { BoardHistory } from './board-history.tsx';
 import { CardView, TextForm, type BoardProps } from './card-view.tsx';
 import { addCard, LISTS, moveCard, openBoard, type Card, type Data } from './data.ts';
 import { OutboxView } from './outbox-view.tsx';
+import { ReadLink } from './read-link.tsx';
 import { addSampleCards } from './sample-cards.ts';
 
 /** The board of one network. `name` is shown to the other users. */
@@ -12,10 +13,13 @@ export function Board({
   ring,
   name,
   hasSamples,
+  hasReadLink,
 }: {
   ring: Tabring;
   name: string;
   hasSamples?: boolean;
+  /** Needs a vault. */
+  hasReadLink?: boolean;
 }) {
   const data = useMemo(() => openBoard(ring, name), [ring, name]);
   useEffect(() => {
@@ -27,6 +31,7 @@ export function Board({
   return (
     <>
       <Lists data={data} />
+      {hasReadLink && <ReadLink data={data} />}
       <BoardHistory history={data.changes} />
     </>
   );

@@ -13,7 +13,7 @@ const CARD = v.object({ id: v.string(), list: v.string(), place: v.string(), tit
 const COMMENT = v.object({ id: v.string(), card: v.string(), at: v.string(), text: v.string() });
 const PICTURE = v.object({ id: v.string(), bytes: v.instance(Uint8Array) });
 export type Card = v.InferOutput<typeof CARD>;
-type Comment = v.InferOutput<typeof COMMENT>;
+export type Comment = v.InferOutput<typeof COMMENT>;
 export type Data = ReturnType<typeof openBoard>;
 
 /** The title is in each action, so that the outbox can name the card. */

@@ -7,6 +7,8 @@ import { find } from '../frame/find.ts';
 import { showPeer, startFrame } from '../frame/frame.ts';
 import { Board } from './board.tsx';
 import { describeConflict } from './describe-conflict.ts';
+import { VIEW_PREFIX } from './read-link.tsx';
+import { ReaderBoard } from './reader-board.tsx';
 import { boardOptions, isShared, SharedBoard } from './shared-board.tsx';
 import { StoredData } from './stored-data.tsx';
 
@@ -26,7 +28,12 @@ function App() {
   if (!ring) return <p className="hint">Joining…</p>;
   return (
     <>
-      <Board ring={ring} name={peerName(ring.id)} hasSamples={wantsSamples() && !isShared} />
+      <Board
+        ring={ring}
+        name={peerName(ring.id)}
+        hasSamples={wantsSamples() && !isShared}
+        hasReadLink={isShared}
+      />
       <StoredData ring={ring} />
     </>
   );
@@ -36,9 +43,21 @@ startFrame(options);
 find('ring-status', RingStatusElement).describe = describeConflict;
 // The fragment names the board.
 addEventListener('hashchange', () => location.reload());
+const isReader = location.hash.startsWith(VIEW_PREFIX);
+// The page's hints say how to edit.
+for (const hint of ['.lead b', '#editing']) find(hint, HTMLElement).hidden = isReader;
 createRoot(find('#board', HTMLElement)).render(
   <StrictMode>
-    <SharedBoard hasServer={options.signaling !== undefined} />
-    <App />
+    {isReader ? (
+      <ReaderBoard
+        signaling={options.signaling ?? '/signaling'}
+        secret={location.hash.slice(VIEW_PREFIX.length)}
+      />
+    ) : (
+      <>
+        <SharedBoard hasServer={options.signaling !== undefined} />
+        <App />
+      </>
+    )}
   </StrictMode>,
 );
