@@ -212,3 +212,28 @@ test('a pasted link opens a group, and forgetting it reaches the other tab', asy
   const secret = ann.url().split('#/')[1];
   expect(await bob.evaluate(() => JSON.stringify(localStorage))).not.toContain(secret);
 });
+
+test('a read-only link shows the expenses, until it is withdrawn', async ({ net }) => {
+  const ann = await open(await net.person({ name: 'Ann' }), '/');
+  await ann.getByLabel('Name').fill('Braga');
+  await ann.getByLabel('People').fill('Ann, Bob');
+  await press(ann, 'Create group');
+  await follow(ann, 'Share');
+  await press(ann, 'Copy a read-only link');
+  const link = await ann.getByLabel('Read-only').inputValue();
+  const reader = await open(await net.person({ name: 'Cy' }), link);
+  await sees(reader, 'No expenses yet.');
+
+  await follow(ann, 'Expenses');
+  const photo = { name: 'receipt.png', mimeType: 'image/png', buffer: await ann.screenshot() };
+  await addExpense(ann, { title: 'Museum', amount: '20', tags: '', photo });
+  await sees(reader, 'Bob owes Ann €10.00');
+  await reader.getByText('Receipt').click();
+  await expect(reader.getByAltText('Receipt')).toHaveJSProperty('naturalWidth', 390);
+  await expect(reader.locator('button, input')).toHaveCount(0);
+
+  await follow(ann, 'Share');
+  await press(ann, 'Withdraw the read-only link');
+  await sees(reader, 'This link has been withdrawn.');
+  await expect(reader.getByText('Museum')).toBeHidden();
+});
