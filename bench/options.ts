@@ -10,6 +10,7 @@ const STANDARD =
 /** The benchmarks that take further words after their name. */
 const WITH_WORDS = new Set([
   'tabs',
+  'read-links',
   'turns',
   'streams',
   'playback',
@@ -102,6 +103,7 @@ Only by name
   vault               a change of a vault's runner, and a lone person's put
   visits [ROWS]       short visits of phones to a vault, next to Yjs (default 2,000, 20,000 and 100,000 rows)
   tapped-link         the tutorial's list on mobile lines, next to Yjs; needs a build and openssl
+  read-links [PART]   a reader on a mobile line next to Yjs, 1,000 readers, and a publisher's time; needs a build and openssl
   age [VISITS]        a simulated vault after 100 and after more short visits by five devices (default 1,000)
   phones              moves of a simulated game among phones that lock, with and without a vault
   tunnels             a join, a put beside an upload, and the server's load for a class without direct links
