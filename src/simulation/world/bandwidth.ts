@@ -13,8 +13,14 @@ export interface BandwidthWorld {
   isLocal(a: PeerId, b: PeerId): boolean;
 }
 
+/** The size of the fragments of a bulk message, as on real links. */
+export const FRAME_BYTES = 16 * 1024;
+
+/** A bulk message that has not left completely. */
+type Bulk = { leftBytes: number; readonly onLeft: () => void };
+
 /** One direction of a connection. */
-type Line = { bytesPerMs: number; freeAtMs: number };
+type Line = { bytesPerMs: number; freeAtMs: number; readonly bulk: Bulk[] };
 
 /** A message on its way, with its size, which is computed only where a line needs it. */
 export type Transit = { readonly from: PeerId; readonly to: PeerId; bytes(): number };
@@ -51,6 +57,36 @@ export class Bandwidth {
     return this.#pass(this.#uplinks.get(transit.from), transit);
   }
 
+  /**
+   * Queues a bulk message on the sender's uplink, and calls back when it has left. Only one frame of bulk is in the queue
+   * at a time, so other messages overtake the rest. Without a limit, it calls back at once.
+   */
+  leaveInFrames(transit: Transit, onLeft: () => void): void {
+    const line = this.#uplinks.get(transit.from);
+    if (!line || this.isLocal(transit.from, transit.to)) {
+      onLeft();
+      return;
+    }
+
+    line.bulk.push({ leftBytes: transit.bytes(), onLeft });
+    if (line.bulk.length === 1) this.#sendFrame(line);
+  }
+
+  #sendFrame(line: Line): void {
+    const [first] = line.bulk;
+    if (!first) return;
+
+    const bytes = Math.min(first.leftBytes, FRAME_BYTES);
+    first.leftBytes -= bytes;
+    this.#world.at(this.#occupy(line, bytes), () => {
+      if (first.leftBytes === 0) {
+        line.bulk.shift();
+        first.onLeft();
+      }
+      this.#sendFrame(line);
+    });
+  }
+
   /** Schedules the arrival of a message that reaches the receiver's downlink at this time. */
   arrive(atMs: number, transit: Transit, happening: () => void): void {
     const line = this.#downlinks.get(transit.to);
@@ -59,9 +95,13 @@ export class Bandwidth {
   }
 
   #pass(line: Line | undefined, transit: Transit): number {
-    const nowMs = this.#world.now();
-    if (!line || this.isLocal(transit.from, transit.to)) return nowMs;
-    line.freeAtMs = Math.max(line.freeAtMs, nowMs) + transit.bytes() / line.bytesPerMs;
+    if (!line || this.isLocal(transit.from, transit.to)) return this.#world.now();
+    return this.#occupy(line, transit.bytes());
+  }
+
+  /** Returns the time at which these bytes have passed the line. */
+  #occupy(line: Line, bytes: number): number {
+    line.freeAtMs = Math.max(line.freeAtMs, this.#world.now()) + bytes / line.bytesPerMs;
     return line.freeAtMs;
   }
 }
@@ -69,7 +109,7 @@ export class Bandwidth {
 /** A line stays once it has been limited, so that later messages do not overtake its queue. */
 function setRate(lines: Map<PeerId, Line>, peer: PeerId, kbps: number | null | undefined): void {
   if (kbps === undefined) return;
-  const line = lines.get(peer) ?? { bytesPerMs: Infinity, freeAtMs: 0 };
+  const line = lines.get(peer) ?? { bytesPerMs: Infinity, freeAtMs: 0, bulk: [] };
   line.bytesPerMs = (kbps ?? Infinity) / 8;
   lines.set(peer, line);
 }

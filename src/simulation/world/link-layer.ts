@@ -2,7 +2,7 @@ import type { PeerId } from '../../core/kernel/machine.ts';
 import { BulkQueue } from '../../core/peer/bulk-queue.ts';
 import type { PeerInput } from '../../core/peer/contract.ts';
 import { encodeMessage, type PeerMessage } from '../../core/peer/protocol.ts';
-import type { Bandwidth } from './bandwidth.ts';
+import { FRAME_BYTES, type Bandwidth, type Transit } from './bandwidth.ts';
 import { addressOf, type Network, type Node } from './network.ts';
 
 /** One run of one peer, as its links see it. */
@@ -15,9 +15,6 @@ export interface LinkEnd extends Node {
 type Held = { readonly input: PeerInput; readonly isBulk: boolean };
 
 type Transfer = { readonly queue: BulkQueue; readonly left: { input: PeerInput; bytes: number }[] };
-
-/** The size of the fragments of a bulk message, as on real links. */
-const FRAME_BYTES = 16 * 1024;
 
 /** The frames of pipes in one direction of a link. */
 export interface PipeLane {
@@ -157,12 +154,14 @@ export class LinkLayer {
   }
 
   /** Sends on the media channel: unordered, and lost while the link is cut. Returns false without a link. */
-  sendLossy(from: LinkEnd, to: PeerId, onArrival: (end: LinkEnd) => void): boolean {
+  sendLossy(from: LinkEnd, to: PeerId, bytes: number, onArrival: (end: LinkEnd) => void): boolean {
     const link = from.links.get(to);
     if (!link) return false;
     const lane = laneFrom(link, from);
     if (link.isOver || lane.isCut || lane.isStalled) return true;
-    this.#world.at(this.#world.now() + this.#network.delayMs(from, lane.to), () => {
+
+    const leftMs = this.#world.bandwidth.leave(transitOf(from, lane.to, () => bytes));
+    this.#world.at(leftMs + this.#network.delayMs(from, lane.to), () => {
       if (!lane.to.isOver && lane.to.links.get(from.id) === link) onArrival(lane.to);
     });
     return true;
@@ -308,16 +307,20 @@ export class LinkLayer {
     };
     if (!isBulk) return this.#whenArrived(link, from, input, arrive);
     if (link.isOver) return;
-    const delayMs = BULK_DELAYS * this.#network.delayMs(from, lane.to);
-    lane.lastBulkMs = Math.max(this.#world.now() + delayMs, lane.lastBulkMs);
-    this.#world.at(lane.lastBulkMs, arrive);
+
+    const transit = transitOf(from, lane.to, () => sizeOf(input));
+    this.#world.bandwidth.leaveInFrames(transit, () => {
+      const delayMs = BULK_DELAYS * this.#network.delayMs(from, lane.to);
+      lane.lastBulkMs = Math.max(this.#world.now() + delayMs, lane.lastBulkMs);
+      this.#world.at(lane.lastBulkMs, arrive);
+    });
   }
 
   #whenArrived(link: Link, from: LinkEnd, input: PeerInput | null, happening: () => void): void {
     if (link.isOver) return;
     const lane = laneFrom(link, from);
     const { bandwidth } = this.#world;
-    const transit = { from: from.id, to: lane.to.id, bytes: () => sizeOf(input) };
+    const transit = transitOf(from, lane.to, () => sizeOf(input));
     const arrivalMs = bandwidth.leave(transit) + this.#network.delayMs(from, lane.to);
     lane.lastArrivalMs = Math.max(arrivalMs, lane.lastArrivalMs);
     bandwidth.arrive(lane.lastArrivalMs, transit, happening);
@@ -329,6 +332,11 @@ export class LinkLayer {
     laneFrom(link, end).pipes?.end();
     this.#world.step(end, { type: 'linkDown', peer: other });
   }
+}
+
+/** The peer of a vault uses the connection of the tab that runs it. */
+function transitOf(from: LinkEnd, to: LinkEnd, bytes: () => number): Transit {
+  return { from: addressOf(from), to: addressOf(to), bytes };
 }
 
 function sizeOf(input: PeerInput | null): number {
