@@ -10,7 +10,7 @@ const USAGE = `npm run sim -- LAYER [--seed N] [--count N] [options]
 
 Runs a layer on simulated tabs under faults, and checks the outcome. --seed is the first seed (1),
 and --count the number of seeds (1). Seeds 101 to 125, 201 to 225 and so on have six replicas, except in
-model and turnover. The layers and their options:
+model, turnover and watchers. The layers and their options:
 
   transactions      the workloads append, bank, set and range in turn, on 5 to 7 peers
     --older         every second peer runs the core of release 0.3.0
@@ -25,6 +25,8 @@ model and turnover. The layers and their options:
   queries           queries in transactions against a model, and constraints
     --control NAME  validate too little, so that seeds fail: outside, returned-rows or no-bounds
     --placement P   auto or spread; every second seed then has a tab of release 0.4.0
+  watchers          a crowd observes two runs and a join beside constant writers, while phones crash or lock
+    --older         every second tab runs the core of release 0.8.0
   model             generated programs on collections in all modes, against a reference model
     --program JSON  run this program instead, as printed after a difference
     --no-shrink     report a difference without looking for a smaller program
@@ -145,6 +147,14 @@ const LAYERS: Readonly<Record<string, Layer>> = {
         control === undefined ? control : named('--control', controls, control),
         placementOf(values),
       );
+    },
+  },
+  watchers: {
+    options: ['older'],
+    async run(seed, { older }) {
+      const { olderCores } = await import('./support/older-core.ts');
+      const { runStorm } = await import('./services/collections/watchers/storm.ts');
+      return runStorm(seed, older ? { coreOf: olderCores('944252e0') } : {});
     },
   },
   model: {

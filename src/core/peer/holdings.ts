@@ -29,6 +29,7 @@ import { Transactions } from '../transaction/transactions.ts';
 import type { PeerEnvironment, Upkeep } from './contract.ts';
 import type { PeerOutbox } from './outbox.ts';
 import { PLACE_KEY } from './place.ts';
+import { turnsOnRanges } from './range-turns.ts';
 import { readRecords, type StoredRecords } from './records.ts';
 
 type Parts = {
@@ -120,6 +121,7 @@ export class Holdings {
         noteEnds: runs => this.transactions?.noteEnds(runs),
         isNeeded: () => this.transactions?.isNeeded === true,
         hasForeground: () => this.transactions?.foreground.isActive(out.now) === true,
+        turns: turnsOnRanges(() => this.transactions?.turns),
         isConnected: () => ring.isConnected,
         labelOf: peer => this.#parts.labelOf(peer),
         firstVisitMsOf: peer => this.#parts.placing.roster.cardOf(peer)?.traits.sinceMs ?? null,

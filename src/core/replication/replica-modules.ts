@@ -21,6 +21,7 @@ import { LineageNotes } from './lineage/lineage-notes.ts';
 import { MergeReports } from './lineage/merge-reports.ts';
 import { RollCall } from './lineage/roll-call.ts';
 import { ObserveClient } from './observation/observe-client.ts';
+import { CrowdChecker } from './observation/crowd-checker.ts';
 import { OBSERVE_CONFIG } from './observation/observe-contract.ts';
 import { ObserveServer } from './observation/observe-server.ts';
 import { Ownership } from './ownership.ts';
@@ -173,8 +174,9 @@ export class ReplicaModules {
     this.upkeep = this.#createUpkeep(setup, records, restored);
 
     // Changes of items, and their observers.
-    this.observed = new ObserveServer(parts, OBSERVE_CONFIG);
-    this.observing = new ObserveClient(parts, OBSERVE_CONFIG, {
+    const observeConfig = { ...OBSERVE_CONFIG, ...setup.config.crowds };
+    this.observed = new ObserveServer(parts, observeConfig);
+    this.observing = new ObserveClient(parts, observeConfig, {
       register: this.register,
       partitions: this.partitions,
       post: this.readPost,
@@ -216,6 +218,8 @@ export class ReplicaModules {
       backoff: new Backoff({ ring, slots, router }, out => this.#onResumed(out)),
       holder: () => placing?.roster.holder ?? null,
       standby: () => this.standby,
+      isHidden: () => placing?.roster.own.traits.isHidden ?? false,
+      hasCrowd: key => this.observed.hasCrowd(key),
       knownEnds: () => ports.knownEnds(),
       apply: (newer, durability, out) => this.storedItems.apply(newer, durability, out),
       confirm: (item, out) => this.observed.onConfirmed(item, out),
@@ -284,7 +288,7 @@ export class ReplicaModules {
     return upkeep.map(code => new code.ReplicaUpkeep(this.parts, tools));
   }
 
-  #createServers({ placing }: Setup, copies: CopyServer): ReplicaServers {
+  #createServers({ placing, ports }: Setup, copies: CopyServer): ReplicaServers {
     const { parts, ownership } = this;
 
     return {
@@ -302,6 +306,7 @@ export class ReplicaModules {
       reports: this.reports,
       observed: this.observed,
       observing: this.observing,
+      checker: new CrowdChecker(parts, this.partitions, ports.turns),
     };
   }
 }

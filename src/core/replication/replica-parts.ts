@@ -4,6 +4,7 @@ import type { From } from '../routing/router.ts';
 import type { Backoff } from './backoff.ts';
 import type { ItemTable } from './content/item-table.ts';
 import type { LargeValues, ValueDisk } from './content/large-values.ts';
+import type { ElementRange } from './content/partition-key.ts';
 import type { Version } from './content/version.ts';
 import type { Confirmations } from './views/confirmations.ts';
 import type { LastWords } from './views/last-words.ts';
@@ -59,6 +60,10 @@ export type ReplicaParts = {
   holder(): PeerId | null;
   /** Null until its code has loaded; missing where there are no standby copies, as in the explorers. */
   standby?(): StandbyPort | null;
+  /** Whether this peer's page is hidden on a phone. Missing in the explorers, as is `hasCrowd`. */
+  isHidden?(): boolean;
+  /** Whether a crowd observes the key or partition at this peer. */
+  hasCrowd?(key: string): boolean;
   readonly knownEnds: KeeperPorts['knownEnds'];
   /** Stores the items that are newer than those here. */
   apply(items: readonly Item[], durability: 'strict' | 'relaxed', out: ReplicaOut): void;
@@ -99,6 +104,16 @@ export type KeeperPorts = {
   isNeeded(): boolean;
   /** Whether this peer has lately taken part in a commit that a user waits for. */
   readonly hasForeground?: () => boolean;
+  /** One turn on ranges at a time, in which later writers wait. Missing where there are no transactions. */
+  readonly turns?: {
+    /** Calls back when the turn has begun, or cannot be had within `waitMs`. */
+    take(
+      ranges: readonly { readonly partition: string; readonly range: ElementRange }[],
+      waitMs: number,
+      onDone: () => void,
+    ): void;
+    end(): void;
+  };
   /** Whether there is a link to any peer that seems alive. */
   isConnected(): boolean;
   /** The name that the peer's page has given it, if it is known. */

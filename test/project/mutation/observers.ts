@@ -9,6 +9,8 @@ export const observersArea: Area = {
     'test/core/replication/content/overtaken.test.ts',
     'test/core/replication/observation/observe-cost.sim.test.ts',
     'test/core/replication/observation/observe-tellers.sim.test.ts',
+    'test/core/replication/observation/crowd.sim.test.ts',
+    'test/services/collections/watchers/watchers.test.ts',
   ],
   mutants: mutantsOf({
     'src/core/replication/observation/observe-key.ts': {
@@ -49,7 +51,7 @@ export const observersArea: Area = {
     },
     'src/core/replication/observation/observe-stream.ts': {
       'deputy-says-nothing': {
-        source: `if (latest > counter) this.note(id, latest, nowMs);`,
+        source: `if (latest > counter) this.note(id, latest, nowMs, delayMs);`,
         replacement: ``,
         why: 'The last change before whoever tells is gone is heard of with the next one.',
       },
@@ -69,6 +71,32 @@ export const observersArea: Area = {
         source: `if (this.#hasActiveCell(observation.slot)) {`,
         replacement: `if (observation.slot < 0 && this.#hasActiveCell(observation.slot)) {`,
         why: 'Where three tabs hold everything, each change travels once more to each of them.',
+      },
+    },
+    'src/core/replication/observation/crowd-tree.ts': {
+      'round-reorders-commits': {
+        source: `changes: members[0]?.changes ?? [],`,
+        replacement: `changes: members[0]?.changes.toReversed() ?? [],`,
+        why: 'A crowd gets the later of two commits first, and never sees the earlier one.',
+      },
+      'hidden-phone-passes-on': {
+        source: `const branches = arc.filter(([, , , isBranch]) => isBranch);`,
+        replacement: `const branches = arc;`,
+        why: 'A phone that may stop at any moment takes the reports of others with it.',
+      },
+    },
+    'src/core/replication/observation/observe-range.ts': {
+      'passed-rows-unconfirmed': {
+        source: `if (!digests) return readLater();`,
+        replacement: ``,
+        why: 'A crowd shows the rows of a teller that has missed a commit.',
+      },
+    },
+    'src/services/collections/ring/runs/run-checkpoint.ts': {
+      'crowd-ignores-checkpoint': {
+        source: `const count = reports.findLastIndex(({ digest }) => digest === digests[at]) + 1;`,
+        replacement: `const count = reports.length;`,
+        why: 'An observer shows each run as it was last reported, so one run can be ahead of another.',
       },
     },
   }),

@@ -1,10 +1,14 @@
 import { codeOf } from '../../../kit/errors.ts';
 import { asService } from '../../../kit/transactions.ts';
+import { environmentOf } from '../support/environment.ts';
 import type { PartitionStore, StoreTransaction } from '../support/store.ts';
-import type { ObservedRun } from './runs/observed-runs.ts';
+import { isCrowded, type ObservedRun } from './runs/observed-runs.ts';
 
 /** After this many refreshes that a gap has spoiled, a transaction reads the busy runs. */
 const GAP_COUNT_MAX = 2;
+
+/** In a crowd, each further gap leads to that transaction only with this chance: a split is a gap for all tabs at once. */
+const CROWD_READ_CHANCE = 1 / 30;
 
 /** What a cache has of a run. */
 export interface CachedRun {
@@ -75,11 +79,17 @@ export async function refreshWhole<One extends Cache>(
     if (hasCaughtUp) for (const end of ends) end();
     if (!isTorn) return;
     if (runs.some(({ isStale }) => isStale)) gapCount += 1;
+    if (gapCount === GAP_COUNT_MAX && store && postponesRead(store, runs)) gapCount -= 1;
     if (store && gapCount === GAP_COUNT_MAX) {
       if (await readBusyRuns(store, runs)) return;
       gapCount += 1;
     }
   }
+}
+
+function postponesRead(store: PartitionStore, runs: readonly CachedRun[]): boolean {
+  const isInCrowd = runs.some(({ observed }) => isCrowded(observed));
+  return isInCrowd && environmentOf(store).random() >= CROWD_READ_CHANCE;
 }
 
 function hasChanged({ taken }: CachedRun): boolean {

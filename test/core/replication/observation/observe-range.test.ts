@@ -45,7 +45,9 @@ class HandmadeRange {
       isMoving: () => false,
     };
     const of = { partition: '', range: { from: null, to: null }, after };
-    this.range = new ObservedRange(of, { reader, line }, OBSERVE_CONFIG, (items, rows) => {
+    const noCrowd = (): never => expect.fail('the range has no crowd');
+    const readers = { reader, line, checkpoints: { reach: noCrowd }, replaceTeller: noCrowd };
+    this.range = new ObservedRange(of, readers, OBSERVE_CONFIG, (items, rows) => {
       this.rows = rows!;
       const names = items.map(({ key, version, value, isGap }) => {
         return `${value ? '' : '-'}${key}${version.counter}${isGap ? '?' : ''}`;

@@ -67,6 +67,12 @@ export class RunReports {
     return rows && { digest, rows: structuredClone(rows) };
   }
 
+  /** Whether the observation has reported a split that this entry of the directory does not have yet. */
+  isSplit(run: RunEntry): boolean {
+    const bounds = asBounds(this.#observed.content.get(BOUNDS));
+    return bounds !== undefined && !isWithin(run.high, bounds, true);
+  }
+
   /** Sets `digest` after the cache has changed or read some rows of the run. It has `count` of them. */
   compare(run: RunEntry, rows: ReadonlyMap<string, StoredRow>, count: number): void {
     const state = this.#observed.state?.();
