@@ -49,6 +49,13 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
         writerCount: integer('WRITERS', words[1], [1, 500]) ?? 50,
         seconds: integer('SECONDS', words[2], [2, 600]) ?? 30,
       }),
+    async lecture() {
+      const { CASES, measure } = await import('./lecture/measure.ts');
+      const phoneCount = integer('PHONES', words[0], [2, 1_000]) ?? 300;
+      const names = words.length > 1 ? words.slice(1) : ['plain', 'vault', 'runs'];
+      const cases = names.map(word => named('CASE', CASES, word));
+      return measure({ seed: options.seed, phoneCount }, cases);
+    },
     snapshots: async () =>
       (await import('./snapshots/measure.ts')).measure(countOf('ROWS') ?? undefined),
     member: async () => (await import('./member/size.ts')).measure(countOf('KEYS') ?? undefined),

@@ -19,6 +19,7 @@ const WITH_WORDS = new Set([
   'queries',
   'access',
   'audience',
+  'lecture',
   'snapshots',
   'next-day',
   'orders',
@@ -93,6 +94,9 @@ Only by name
   access              a client's write against a peer's, a removal under load, and one change for many clients
   audience [VISITORS [WRITERS [SECONDS]]]
                       visitors of tabring-member watch two lists while people write (default 1,000, 50 and 30)
+  lecture [PHONES [CASE…]]
+                      simulated phones watch a poll and vote (default 300); the cases are plain, vault and
+                      runs, and on request offline and control
   queries COMMIT      an insert without constraints, with the code of that commit and of this checkout
   snapshots [ROWS]    backup and restore of a tenth of the rows, and of all (default 100,000)
   orders [SEEDS]      eight simulated clerks in an order system after TPC-C (default 3 seeds)
