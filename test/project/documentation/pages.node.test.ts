@@ -4,13 +4,16 @@ import { dirname, join } from 'node:path';
 import { describe, it } from 'node:test';
 import { RELEASE } from '../../../src/core/kernel/release.ts';
 import { ROOT } from '../../support/runner/files.ts';
-import { BLOCKS, filesIn, isModule, MANUAL, PAGES, read } from './pages.ts';
+import { BLOCKS, blocksOf, filesIn, isModule, MANUAL, PAGES, read } from './pages.ts';
 
 /** Blocks that hold nothing to run: output, diagrams, grammars and data. */
 const LISTINGS = new Set(['', 'text', 'mermaid', 'sql', 'csv', 'json']);
 
 /** Files for other programs, which are the only blocks that may be excused from tests. */
 const CONFIGURATIONS = new Set(['ini', 'nginx']);
+
+/** The pages for users that may name an earlier release. */
+const ABOUT_RELEASES = new Set(['docs/operate/upgrading.md', 'docs/reference/compatibility.md']);
 
 const SOURCE_FOLDERS = ['src', 'member', 'signaling', 'demo', 'scripts', 'bench'];
 
@@ -115,6 +118,33 @@ describe('the documentation', () => {
         assert.equal(name, `tabring-${RELEASE}.tgz`, page);
       }
     }
+  });
+
+  it('names releases to users only on the pages for upgrading and compatibility', () => {
+    const forUsers = ['README.md', 'signaling/README.md', ...MANUAL].filter(
+      page => !page.startsWith('docs/internals/') && !ABOUT_RELEASES.has(page),
+    );
+    const mentions = forUsers.flatMap(page =>
+      Array.from(
+        read(page).matchAll(/(?<![\d.]|tabring-)0\.\d+\.\d+(?!\.?\d)/g),
+        ([release]) => `${page}: ${release}`,
+      ),
+    );
+    assert.deepEqual(mentions, []);
+  });
+
+  // Only the expenses example installs the plugin. Its test opens the page offline with these settings.
+  it('configures vite-plugin-pwa only with settings of the expenses example', () => {
+    const [shown = ''] = blocksOf('docs/build/offline-page.md');
+    assert.match(shown, /VitePWA\(/);
+
+    // The example's manifest has further fields, so a line is compared without its closing brace.
+    const example = read('examples/expenses/vite.config.js');
+    const lines = shown.split('\n').map(line => line.trim().replace(/ },$/, ''));
+    assert.deepEqual(
+      lines.filter(line => !example.includes(line)),
+      [],
+    );
   });
 
   it('has no code block that no test covers', () => {
