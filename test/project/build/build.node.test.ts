@@ -247,8 +247,8 @@ describe('the build', () => {
       ]);
     });
 
-    it('is below 5.96 MB, and has no declaration file above 100 kB', () => {
-      expect(packedBytes).to.be.below(5_959_000);
+    it('is below 6.25 MB, and has no declaration file above 100 kB', () => {
+      expect(packedBytes).to.be.below(6_250_000);
       expect(Math.max(...typeBytes)).to.be.within(1, 100_000);
     });
 

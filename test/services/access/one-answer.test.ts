@@ -145,7 +145,7 @@ describe("a client's query", () => {
               const shown: string[] = [];
               const stops = [
                 query.observe(rows => (shown[0] = idsOf(rows)), { size: 3 }),
-                live(stores[at]!, tx => ask(bills.in(tx) as never).all()).subscribe(
+                live(stores[at], tx => ask(bills.in(tx) as never).all()).subscribe(
                   ({ value }) => value && (shown[1] = idsOf(value)),
                 ),
               ];

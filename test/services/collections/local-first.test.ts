@@ -169,7 +169,7 @@ describe('localFirst', () => {
 
   it('marks the value of offline collections while there is no majority', () =>
     withShifts(async (world, rings) => {
-      const before = statesOf(live(rings[1]!, open(rings[1]!, 'offline').board));
+      const before = statesOf(live(rings[1], open(rings[1]!, 'offline').board));
       await world.until(() => before.length > 0);
       await world.sim.sleep(5_000);
       const { ring, meet } = await returnAlone(world, rings, 1);
