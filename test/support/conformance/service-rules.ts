@@ -1,6 +1,12 @@
 import { getEventListeners } from 'node:events';
 import { expect } from 'chai';
-import { CodedError, TabringError, type Closable, type Tabring } from '../../../src/index.ts';
+import {
+  CodedError,
+  TabringError,
+  type Closable,
+  type JoinOptions,
+  type Tabring,
+} from '../../../src/index.ts';
 import * as react from '../../../src/react/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
 import { writesOf } from '../../../src/kit/writes.ts';
@@ -18,6 +24,8 @@ export interface Context {
 }
 
 export interface Subject<Handle extends object = object> {
+  /** What the service needs of its network, such as a vault. */
+  readonly joinOptions?: Partial<JoinOptions>;
   /** Opens the service, under the same name each time, with all that it runs in the background. */
   open(context: Context): Handle | Promise<Handle>;
   /** Why the handle has no `close`. It must then hold nothing; `leave` is checked all the same. */
@@ -95,12 +103,14 @@ class Probe implements Context {
   }
 }
 
-const JOIN = { network: 'contract', role: 'member' } as const;
+function join(sim: Simulation, subject: Subject): Promise<Tabring> {
+  return sim.join({ network: 'contract', role: 'member', ...subject.joinOptions });
+}
 
-function inTab(test: (probe: Probe) => Promise<void>): Promise<void> {
+function inTab(subject: Subject, test: (probe: Probe) => Promise<void>): Promise<void> {
   const sim = new Simulation({ seed: 1, slotCount: 4, hasCodec: false });
   const run = async (): Promise<void> => {
-    const probe = new Probe(sim, await sim.join(JOIN));
+    const probe = new Probe(sim, await join(sim, subject));
     await test(probe);
     expect(probe.reported, 'background errors').to.deep.equal([]);
   };
@@ -109,7 +119,7 @@ function inTab(test: (probe: Probe) => Promise<void>): Promise<void> {
 
 /** Runs a test on a service that has been opened and written to. */
 function opened(subject: Subject, test: (handle: Closable, probe: Probe) => Promise<void>) {
-  return inTab(async probe => {
+  return inTab(subject, async probe => {
     const handle = await subject.open(probe);
     await subject.write(handle, probe);
     await test(handle as Closable, probe);
@@ -191,9 +201,9 @@ export const RULES = {
   'ends a waiting call at its deadline or its signal, and lets go of the signal': subject =>
     opened(subject, async (handle, probe) => {
       const others = [
-        await probe.sim.join(JOIN),
-        await probe.sim.join(JOIN),
-        await probe.sim.join(JOIN),
+        await join(probe.sim, subject),
+        await join(probe.sim, subject),
+        await join(probe.sim, subject),
       ];
       await probe.sim.sleep(3 * SETTLE_MS);
       for (const other of others) probe.sim.crash(other);
@@ -250,7 +260,7 @@ export const RULES = {
 
   'gives a background error to `onError`, or else reports it': async subject => {
     for (const hasOnError of subject.failInBackground ? [true, false] : []) {
-      await inTab(async probe => {
+      await inTab(subject, async probe => {
         const errors: unknown[] = [];
         const onError = (error: unknown): void => void errors.push(error);
         await subject.failInBackground?.(probe, hasOnError ? { onError } : {});
@@ -261,7 +271,7 @@ export const RULES = {
   },
 
   'shares its state with a second open, and can be opened again after a close': subject =>
-    inTab(async probe => {
+    inTab(subject, async probe => {
       const [first, second] = await Promise.all([subject.open(probe), subject.open(probe)]);
       const before = await subject.read(second, probe);
       await subject.write(first, probe);
