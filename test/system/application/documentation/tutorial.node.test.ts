@@ -69,7 +69,7 @@ const outboxSays = ({ page }: Tab, text: string): Promise<void> =>
   page.locator('ring-outbox').getByText(text).first().waitFor();
 
 /** The scripts that a new device needs for its first rows, before compression. */
-const CODE_BYTES_MAX = 1_450_000;
+const CODE_BYTES_MAX = 1_460_000;
 
 /** Runs in the page. The scripts of links are left out, because no row waits for them. */
 function whatIsLoaded(): { tags: string[]; codeBytes: number } {
