@@ -21,6 +21,7 @@ import { LineageNotes } from './lineage/lineage-notes.ts';
 import { MergeReports } from './lineage/merge-reports.ts';
 import { RollCall } from './lineage/roll-call.ts';
 import { ObserveClient } from './observation/observe-client.ts';
+import { CrowdCatchUps } from './observation/crowd-catch-ups.ts';
 import { CrowdChecker } from './observation/crowd-checker.ts';
 import { OBSERVE_CONFIG } from './observation/observe-contract.ts';
 import { ObserveServer } from './observation/observe-server.ts';
@@ -307,6 +308,7 @@ export class ReplicaModules {
       observed: this.observed,
       observing: this.observing,
       checker: new CrowdChecker(parts, this.partitions, ports.turns),
+      catchUps: new CrowdCatchUps(parts, this.partitions),
     };
   }
 }

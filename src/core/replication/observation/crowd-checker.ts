@@ -2,20 +2,12 @@ import type { From } from '../../routing/router.ts';
 import { digestOfItems } from '../content/digest.ts';
 import type { PartitionReader } from '../content/partition-reader.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
-import { answer, type KeeperPorts, type ReplicaParts } from '../replica-parts.ts';
-import { KEYS_MAX, type ObserveCheck } from './observe-message.ts';
-
-/** Further requests are not confirmed, so their observers ask another owner. */
-const REQUEST_COUNT_MAX = 4_096;
-
-/** The timeout of each step of a check. */
-const STEP_MS = 2_000;
+import type { KeeperPorts, ReplicaParts } from '../replica-parts.ts';
+import { CheckRequests, PAUSE_MS, STEP_MS, textOf } from './crowd-requests.ts';
+import type { ObserveCheck } from './observe-message.ts';
 
 /** The comparisons in one turn. The first finds the digests and the second confirms them, unless a replica lags. */
 const COMPARISON_COUNT_MAX = 4;
-
-/** The pause after a check, in which the next requests gather. */
-const PAUSE_MS = 100;
 
 /** After a check that has held writers up, they get this many times as long for themselves. */
 const WRITERS_SHARE = 1.5;
@@ -48,37 +40,29 @@ type Check = {
  * turn only makes success likely: the result does not depend on it.
  */
 export class CrowdChecker {
-  readonly #parts: ReplicaParts;
   readonly #reader: PartitionReader;
   readonly #turns: KeeperPorts['turns'];
-  /** The requests for the next check, by observer and number: the router may deliver one twice. */
-  readonly #waiting = new Map<string, ObserveCheck>();
+  readonly #requests: CheckRequests;
   /** True during a check and the pause after it. */
   #isBusy = false;
 
   constructor(parts: ReplicaParts, reader: PartitionReader, turns: KeeperPorts['turns']) {
-    this.#parts = parts;
+    this.#requests = new CheckRequests(parts);
     this.#reader = reader;
     this.#turns = turns;
   }
 
   onCheck(request: ObserveCheck, from: From, out: ReplicaOut): void {
-    if (this.#waiting.size >= REQUEST_COUNT_MAX) {
-      out.count('observe.tooManyChecks');
-      return;
-    }
-
-    this.#waiting.set(`${request.observer.peer} ${request.number}`, request);
-    answer(this.#parts.router, from, { type: 'observe.checkOk' });
+    this.#requests.add(request, from, out);
     if (!this.#isBusy) this.#begin(out);
   }
 
   #begin(out: ReplicaOut): void {
-    this.#isBusy = this.#waiting.size > 0;
-    if (!this.#isBusy) return;
-
     const check: Check = { ranges: new Map(), requests: [], turnMs: null };
     this.#admitWaiting(check);
+    this.#isBusy = check.requests.length > 0;
+    if (!this.#isBusy) return;
+
     this.#compare(check, out, holds =>
       holds ? this.#end(check, out) : this.#takeTurn(check, out),
     );
@@ -86,13 +70,7 @@ export class CrowdChecker {
 
   /** Adds the waiting requests to a check whose last comparison has not begun. */
   #admitWaiting({ ranges, requests }: Check): void {
-    for (const [name, request] of this.#waiting) {
-      if (ranges.size >= KEYS_MAX) return;
-      this.#waiting.delete(name);
-      requests.push(request);
-      // The latest request is the most likely to have the present digest.
-      for (const one of request.ranges) ranges.set(textOf(one), { ...one });
-    }
+    requests.push(...this.#requests.take(ranges));
   }
 
   #takeTurn(check: Check, out: ReplicaOut): void {
@@ -102,7 +80,8 @@ export class CrowdChecker {
     const compare = (count: number): void =>
       this.#compare(check, out, holds => {
         if (!holds && count < COMPARISON_COUNT_MAX) {
-          this.#admitKnown(check);
+          // The turn covers only the ranges that it has begun with.
+          check.requests.push(...this.#requests.takeWithin(check.ranges));
           compare(count + 1);
           return;
         }
@@ -113,15 +92,6 @@ export class CrowdChecker {
     const ranges = [...check.ranges.values()].filter(({ content }) => content !== null);
     if (this.#turns) this.#turns.take(ranges, STEP_MS, () => compare(1));
     else compare(1);
-  }
-
-  /** Adds the waiting requests that need no further range: the turn covers only those that it has begun with. */
-  #admitKnown({ ranges, requests }: Check): void {
-    for (const [name, request] of this.#waiting) {
-      if (!request.ranges.every(one => ranges.has(textOf(one)))) continue;
-      this.#waiting.delete(name);
-      requests.push(request);
-    }
   }
 
   /** Compares all ranges with a majority, and corrects the digests that do not hold. `holds`: there was none. */
@@ -173,18 +143,10 @@ export class CrowdChecker {
   #end({ ranges, requests, turnMs }: Check, out: ReplicaOut): void {
     if (turnMs !== null) this.#turns?.end();
 
-    for (const { observer, number, ranges: asked } of requests) {
-      const digests = asked.map(one => ranges.get(textOf(one))?.content ?? null);
-      const result = { type: 'observe.checked', number, digests } as const;
-      this.#parts.router.send(observer.position, result, observer.peer);
-    }
+    this.#requests.answer(requests, one => ranges.get(textOf(one))?.content ?? null);
 
     const heldMs = out.now - (turnMs ?? out.now);
     const pauseMs = Math.min(Math.max(PAUSE_MS, WRITERS_SHARE * heldMs), STEP_MS);
     this.#reader.after(pauseMs, () => this.#begin(out), out);
   }
-}
-
-function textOf({ partition, range }: Pick<Checked, 'partition' | 'range'>): string {
-  return JSON.stringify([partition, range.from, range.to]);
 }

@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import { pushTo, type PeerId } from '../../kernel/machine.ts';
 import { isVaultPeer } from '../../kernel/vault-peer.ts';
 import type { ElementRange } from '../content/partition-key.ts';
 import type { PartitionReader } from '../content/partition-reader.ts';
@@ -12,10 +12,13 @@ import { KEYS_MAX, type ObserveChecked } from './observe-message.ts';
 /** How often a checkpoint is sought before the caller has to do without. */
 const ATTEMPT_COUNT_MAX = 4;
 
+/** So many of those attempts go to the teller if a range only has to catch up. Later ones also find a teller that fails. */
+const TELLER_ATTEMPT_COUNT = 2;
+
 /** How long a checker may take for its result, with the check before it and the pause between them. */
 const RESULT_MS = 5_000;
 
-/** A checker that has not answered is passed over for this long. */
+/** A checker that has not answered is passed over for this long, if there is another. */
 const AVOID_MS = 30_000;
 
 /** Called with the digest after each report. `isLeap`: the report may have skipped states. */
@@ -37,7 +40,12 @@ export interface Tracked {
 /** One digest for each range, or null if that has none. */
 type OnResult = (digests: ObserveChecked['digests']) => void;
 
-type Asked = { readonly ranges: readonly Tracked[]; readonly onResult: OnResult };
+/** With `tellerOf`, the ranges only have to catch up: see `CrowdCatchUps`. It returns undefined while there is no teller. */
+type Wanted = { readonly ranges: readonly Tracked[]; readonly tellerOf?: () => PeerId | undefined };
+
+type Asked = Wanted & { readonly onResult: OnResult };
+
+type OnReached = (digests: readonly string[] | null) => void;
 
 /**
  * The observer's side of `CrowdChecker`. A checkpoint is a digest for each of some ranges, all of one moment after the
@@ -67,17 +75,28 @@ export class CrowdCheckpoints {
   }
 
   /** Calls back with the digests of a checkpoint once it is reached, or with null if none could be. */
-  reach(
-    ranges: readonly Tracked[],
+  reach(ranges: readonly Tracked[], out: ReplicaOut, onDone: OnReached): void {
+    this.#reach({ ranges }, out, onDone);
+  }
+
+  /** Like `reach`, but the digest only has all earlier commits of the range, so no writer has to wait for it. */
+  catchUp(
+    range: Tracked,
+    tellerOf: () => PeerId | undefined,
     out: ReplicaOut,
-    onDone: (digests: readonly string[] | null) => void,
+    onDone: OnReached,
   ): void {
+    this.#reach({ ranges: [range], tellerOf }, out, onDone);
+  }
+
+  #reach(wanted: Wanted, out: ReplicaOut, onDone: OnReached): void {
+    const { ranges } = wanted;
     let wasLate = false;
     const attempt = (count: number): void => {
       const isPossible = ranges.length <= KEYS_MAX && ranges.every(one => one.isWanted());
       if (!isPossible || count > ATTEMPT_COUNT_MAX) return onDone(null);
 
-      this.#attempt(ranges, out, (digests, late) => {
+      this.#attempt(count <= TELLER_ATTEMPT_COUNT ? wanted : { ranges }, out, (digests, late) => {
         if (digests) return onDone(digests);
         if (wasLate) for (const one of late) one.onTellerLate();
         wasLate = late.length > 0;
@@ -93,10 +112,11 @@ export class CrowdCheckpoints {
 
   /** `late`: the ranges whose reports have not led to their digests in time. */
   #attempt(
-    ranges: readonly Tracked[],
+    wanted: Wanted,
     out: ReplicaOut,
     onDone: (digests: readonly string[] | null, late: readonly Tracked[]) => void,
   ): void {
+    const { ranges } = wanted;
     let digests: readonly string[] | null = null;
     let cancelWait = (): void => {};
 
@@ -126,7 +146,7 @@ export class CrowdCheckpoints {
       else if (open.some(({ hasLeapt }) => hasLeapt)) end(null);
     };
 
-    this.#ask(ranges, out, result => {
+    this.#ask(wanted, out, result => {
       const found = result.filter(digest => digest !== null);
       if (found.length !== ranges.length) return end(null);
 
@@ -141,15 +161,24 @@ export class CrowdCheckpoints {
     });
   }
 
-  #ask(ranges: readonly Tracked[], out: ReplicaOut, onResult: OnResult): void {
-    const count = this.#queued.push({ ranges, onResult });
+  #ask(wanted: Wanted, out: ReplicaOut, onResult: OnResult): void {
+    const count = this.#queued.push({ ...wanted, onResult });
     if (count === 1) this.#timers.after(0, () => this.#sendQueued(out), out);
   }
 
   #sendQueued(out: ReplicaOut): void {
+    // Checkpoints share their requests, and so do the ranges that catch up at the same teller.
+    const byTarget = new Map<string, Asked[]>();
+    for (const asked of this.#queued.splice(0)) {
+      pushTo(byTarget, asked.tellerOf ? `teller ${asked.tellerOf()}` : 'checker', asked);
+    }
+    for (const all of byTarget.values()) this.#sendInBatches(all, out);
+  }
+
+  #sendInBatches(all: readonly Asked[], out: ReplicaOut): void {
     let batch: Asked[] = [];
     let rangeCount = 0;
-    for (const asked of this.#queued.splice(0)) {
+    for (const asked of all) {
       if (rangeCount + asked.ranges.length > KEYS_MAX) {
         this.#send(batch, out);
         batch = [];
@@ -168,7 +197,8 @@ export class CrowdCheckpoints {
       const rest = [...digests];
       for (const { ranges, onResult } of batch) onResult(rest.splice(0, ranges.length));
     };
-    const checker = this.#checkerFor(all, out);
+    const tellerOf = batch[0]?.tellerOf;
+    const checker = this.#checkerFor(all, tellerOf?.(), out);
     if (!checker) return share([]);
 
     // A result for a former run of this peer may be on its way. A random start keeps the numbers apart.
@@ -184,7 +214,8 @@ export class CrowdCheckpoints {
     });
 
     const ranges = all.map(({ partition, range, content }) => ({ partition, range, content }));
-    const request = { type: 'observe.check', observer: ring.self, number, ranges } as const;
+    const kind = tellerOf && ({ isCatchUp: true } as const);
+    const request = { type: 'observe.check', observer: ring.self, number, ranges, ...kind } as const;
     post.ask(checker.owner, checker.cell, request, this.#config.requestTimeoutMs, reply => {
       if (reply?.type === 'observe.checkOk' || !this.#open.has(number)) return;
       // The owner is gone, or of a release that does not know the request (wire: up to 0.8.0).
@@ -196,9 +227,9 @@ export class CrowdCheckpoints {
   /**
    * Observers of the same crowd must choose the same checker, or each of several checkers would hold the writers up. So
    * the choice is the first usable owner of the first crowded partition. A vault's peer comes before the other owners,
-   * because it has a majority by itself.
+   * because it has a majority by itself. To catch up, the teller comes first, because the reports follow its replica.
    */
-  #checkerFor(ranges: readonly Tracked[], out: ReplicaOut): { owner: PeerId; cell: number } | null {
+  #checkerFor(ranges: readonly Tracked[], teller: PeerId | undefined, out: ReplicaOut): { owner: PeerId; cell: number } | null {
     const { slots, placement, post } = this.#parts;
     for (const [owner, untilMs] of this.#avoided) {
       if (untilMs <= out.now) this.#avoided.delete(owner);
@@ -210,10 +241,14 @@ export class CrowdCheckpoints {
     const view = slots.view(slot);
     if (!view) return null;
 
-    const usable = distinctOwners(view).filter(
-      owner => !this.#avoided.has(owner) && !post.isSuspected(owner),
-    );
-    const owner = usable.find(isVaultPeer) ?? usable[0];
+    // If all have failed to answer, the cause was probably not theirs, and a vault's peer has no substitute anyway.
+    const present = distinctOwners(view).filter(owner => !post.isSuspected(owner));
+    if (present.every(owner => this.#avoided.has(owner))) {
+      for (const owner of present) this.#avoided.delete(owner);
+    }
+
+    const usable = present.filter(owner => !this.#avoided.has(owner));
+    const owner = usable.find(one => one === teller) ?? usable.find(isVaultPeer) ?? usable[0];
     return owner ? { owner, cell: placement.cell(slot, view.owners.indexOf(owner)) } : null;
   }
 }

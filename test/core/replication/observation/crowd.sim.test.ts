@@ -24,6 +24,7 @@ type Phone = {
   readonly rows: Map<string, unknown>;
   readonly ofRow: unknown[];
   readonly ofKey: unknown[];
+  catchUp(): Promise<boolean>;
 };
 
 function passIn(message: PeerMessage): ObservePass | null {
@@ -89,9 +90,10 @@ class Hall {
       { ...this.#world.joinOptions, role: 'guest' },
       { isPhone: true },
     );
-    const phone: Phone = { ring, rows: new Map(), ofRow: [], ofKey: [] };
+    const catchUp = (): Promise<boolean> => (observation as unknown as Phone).catchUp();
+    const phone: Phone = { ring, rows: new Map(), ofRow: [], ofKey: [], catchUp };
     ring.observe('count', value => phone.ofKey.push(value));
-    ring.partition('rows').observe({}, changes => {
+    const observation = ring.partition('rows').observe({}, changes => {
       for (const { sortKey, value } of changes) {
         phone.rows.set(sortKey, value);
         if (sortKey === 'count') phone.ofRow.push(value);
@@ -215,6 +217,55 @@ describe('a crowd of observers', function () {
       // The checker may read once to repair a replica.
       expect(hall.reads.length).to.be.below(hall.phones.length / 2);
     }));
+
+  it('catches up beside constant writers, and holds none of them up', () =>
+    inHall(8, {}, async hall => {
+      const committed: string[] = [];
+      const writers = hall.members.map(async ring => {
+        for (let at = 0; at < 40; at++) {
+          const key = `${ring.id} ${at}`;
+          await ring.partition('rows').put(key, at);
+          committed.push(key);
+        }
+      });
+      const readers = hall.phones.map(async ({ rows, catchUp }) => {
+        for (let count = 0; count < 4; count++) {
+          const earlier = [...committed];
+          expect(await catchUp()).to.equal(true);
+          expect(earlier.filter(key => !rows.has(key))).to.deep.equal([]);
+        }
+      });
+      await Promise.all([...writers, ...readers]);
+
+      expect(hall.ofType('observe.check')).to.not.deep.equal([]);
+      expect(hall.ofType('transaction.askTurn').length).to.equal(0);
+    }));
+
+  for (const value of ['written', undefined]) {
+    it(`catches up with a row that was ${value ?? 'deleted'} without its teller`, () => {
+      let teller: PeerId | null = null;
+      const tamper: WorldOptions['tamper'] = (_, __, message) => {
+        if (message.type !== 'route.forward' || message.only !== teller) return message;
+        return message.payload.type.startsWith('transaction.') ? null : message;
+      };
+      return inHall(8, { tamper }, async hall => {
+        await hall.write(3);
+        await hall.untilCurrent();
+        teller = (hall.ofType('observe.pass')[0]!.payload as ObservePass).teller.peer;
+
+        const writer = hall.members.findLast(({ id }) => id !== teller)!;
+        await writer.transaction(async tx => {
+          if (value) tx.partition('rows').put('row 1', value);
+          else tx.partition('rows').delete('row 1');
+        });
+        const seen = hall.phones.map(async ({ rows, catchUp }) => [
+          await catchUp(),
+          rows.get('row 1'),
+        ]);
+        expect(await Promise.all(seen)).to.deep.equal(hall.phones.map(() => [true, value]));
+      });
+    });
+  }
 
   it("shows a teller's rows only if a majority confirms them", () => {
     let droppedCount = 0;

@@ -46,7 +46,8 @@ class HandmadeRange {
     };
     const of = { partition: '', range: { from: null, to: null }, after };
     const noCrowd = (): never => expect.fail('the range has no crowd');
-    const readers = { reader, line, checkpoints: { reach: noCrowd }, replaceTeller: noCrowd };
+    const checkpoints = { reach: noCrowd, catchUp: noCrowd };
+    const readers = { reader, line, checkpoints, tellerOf: noCrowd, replaceTeller: noCrowd };
     this.range = new ObservedRange(of, readers, OBSERVE_CONFIG, (items, rows) => {
       this.rows = rows!;
       const names = items.map(({ key, version, value, isGap }) => {

@@ -10,8 +10,8 @@ interface OpenerPorts extends SenderPorts {
   readonly onError: (error: unknown) => void;
   /** Whether this round is the first to reach the ring after an outage. */
   isAfterOutage(): boolean;
-  /** Asks for another round. */
-  wake(): void;
+  /** Asks for a round that takes reported changes. */
+  onReport(): void;
 }
 
 /**
@@ -100,7 +100,7 @@ export class CopyOpener {
     const added = names.filter(name => !companions.has(name));
     if (!open || added.length === 0) return;
     for (const name of added) {
-      companions.set(name, new Companion(name, open.context, () => this.#ports.wake()));
+      companions.set(name, new Companion(name, open.context, () => this.#ports.onReport()));
     }
     await mirror.catchUp(); // Reads their rows from disk.
   }

@@ -1,4 +1,4 @@
-import { isContended } from '../../../../kit/errors.ts';
+import { codeOf, isContended } from '../../../../kit/errors.ts';
 import { asUpkeep, passFullVault } from '../../../../kit/transactions.ts';
 import { migrateRow } from '../schema/backlog.ts';
 import { CollectionError } from '../../model/errors.ts';
@@ -23,9 +23,7 @@ import { behind, decodeKey, KEY_END, KEY_START } from '../../model/sort-key.ts';
 import { BACKGROUND, type StorePage, type StoreTransaction } from '../../support/store.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
 import { groupsOf } from '../../model/values/groups.ts';
-
-/** Sort key of how far the work has come. */
-const PROGRESS = 'build';
+import { awaitOtherBuilder, hasCrowd, PROGRESS } from './other-builder.ts';
 
 /** An entry may be in a run of its own, whose bounds count as well: 2 of the 256 keys of a transaction. */
 const ENTRIES_PER_STEP = 100;
@@ -34,13 +32,19 @@ const BYTES_PER_STEP = 2 ** 19;
 /** Steps in a row that the ring was too busy for. */
 const FAILURES_MAX = 5;
 
+const ONE_ATTEMPT = { ...BACKGROUND, attempts: 1 };
+
 type Planned = EntryPlace & { readonly id: RowId; readonly row: StoredRow };
 
 type Progress = { readonly schema: number; readonly from: string };
 
 /**
- * Gives each row its entries in the indexes that are not ready yet, some rows in each transaction. Tabs that
- * do so at once take turns, and go on where another one has stopped.
+ * Gives each row its entries in the indexes that are not ready yet, some rows in each transaction. Any tab can go on
+ * where another one has stopped.
+ *
+ * All open tabs hear of a new index. If each took its turn for the same step, writers would wait behind all those turns. So
+ * the work is left to the tab that has added the index. Another one tries a step without a turn, unless it is in a crowd.
+ * If that conflicts, it waits as long as the work advances.
  *
  * The first step in a run writes the number of the schema into its bounds. A tab that does not know of the
  * index and writes there then has to read the schema first; what it has written before is found here.
@@ -52,6 +56,14 @@ export async function buildIndexes(
   backlog: IndexDeclaration | null,
 ): Promise<void> {
   const { layout } = context;
+  const known = await layout.schema(0);
+  const unready = known.indexes.filter(({ isReady }) => !isReady);
+  let isBuilder = unready.length === 0 || unready.some(({ id }) => layout.addedIds.has(id));
+  if (!isBuilder && hasCrowd(layout)) {
+    await awaitOtherBuilder(layout, known.number);
+    isBuilder = true;
+  }
+
   let failureCount = 0;
   for (let isDone = false; !isDone;) {
     // Others write meanwhile: the fewer rows a step has, the rarer they are in its way.
@@ -61,9 +73,16 @@ export async function buildIndexes(
       return buildSome(context, backlog, tx, entriesMax);
     };
     try {
-      isDone = await asUpkeep(layout.store).transaction(step, BACKGROUND);
+      isDone = await asUpkeep(layout.store).transaction(step, isBuilder ? BACKGROUND : ONE_ATTEMPT);
+      isBuilder = true;
       failureCount = 0;
     } catch (error) {
+      if (!isBuilder && codeOf(error) === 'conflict') {
+        await awaitOtherBuilder(layout, known.number);
+        isBuilder = true;
+        continue;
+      }
+
       const failed = failureOf(error);
       if (failed) {
         await asUpkeep(layout.store).transaction(
