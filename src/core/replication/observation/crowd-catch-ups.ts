@@ -7,15 +7,14 @@ import type { ReplicaParts } from '../replica-parts.ts';
 import { CheckRequests, PAUSE_MS, STEP_MS, textOf, type Subject } from './crowd-requests.ts';
 import type { ObserveCheck } from './observe-message.ts';
 
-/** The pause grows by this much with each version that the other owners had to send, up to `STEP_MS`. */
+/** The pause grows by this much with each row, up to `STEP_MS`: the other owners may have to send its version. */
 const PAUSE_MS_EACH = 1;
 
 /** How long, and how often, this replica is awaited: a commit that another owner has applied is usually on its way. */
 const LAG_MS = 50;
 const LAG_COUNT_MAX = 20;
 
-/** `versionCount`: how many versions were read for it. */
-type OnDigest = (digest: string | null, versionCount: number) => void;
+type OnDigest = (digest: string | null) => void;
 
 /**
  * Lets the observers of a crowd catch up with a majority, without holding any writer up.
@@ -30,8 +29,8 @@ export class CrowdCatchUps {
   readonly #parts: ReplicaParts;
   readonly #reader: PartitionReader;
   readonly #requests: CheckRequests;
-  /** True while requests are served, and in the pause after that. */
-  #isBusy = false;
+  /** True in the pause after a check has begun. Checks may overlap, so that none waits for the writers of an earlier one. */
+  #isPausing = false;
 
   constructor(parts: ReplicaParts, reader: PartitionReader) {
     this.#parts = parts;
@@ -41,29 +40,29 @@ export class CrowdCatchUps {
 
   onCheck(request: ObserveCheck, from: From, out: ReplicaOut): void {
     this.#requests.add(request, from, out);
-    if (!this.#isBusy) this.#begin(out);
+    if (!this.#isPausing) this.#begin(out);
   }
 
   #begin(out: ReplicaOut): void {
     const ranges = new Map<string, Subject>();
     const requests = this.#requests.take(ranges);
-    this.#isBusy = requests.length > 0;
-    if (!this.#isBusy) return;
+    this.#isPausing = requests.length > 0;
+    if (!this.#isPausing) return;
+
+    const { items, locks } = this.#parts;
+    const subjects = [...ranges.values()];
+    const rowCount = subjects.reduce((sum, one) => sum + items.sizeOf(one.partition).count, 0);
+    const pauseMs = Math.min(PAUSE_MS + PAUSE_MS_EACH * rowCount, STEP_MS);
+    this.#reader.after(pauseMs, () => this.#begin(out), out);
 
     const digests = new Map<string, string | null>();
-    let pauseMs = PAUSE_MS;
-    const endIfDone = (): void => {
-      if (digests.size < ranges.size) return;
-      this.#requests.answer(requests, one => digests.get(textOf(one)) ?? null);
-      this.#reader.after(Math.min(pauseMs, STEP_MS), () => this.#begin(out), out);
-    };
-
-    endIfDone();
+    let isLocked = false;
     for (const [text, subject] of ranges) {
-      this.#compare(subject, out, (digest, versionCount) => {
+      this.#compare(subject, out, digest => {
         digests.set(text, digest);
-        pauseMs += PAUSE_MS_EACH * versionCount;
-        endIfDone();
+        isLocked ||= !digest && locks.writersIn(subject.partition, [subject.range]).length > 0;
+        if (digests.size < ranges.size) return;
+        this.#requests.answer(requests, one => digests.get(textOf(one)) ?? null, isLocked);
       });
     }
   }
@@ -75,20 +74,20 @@ export class CrowdCatchUps {
     const known = { partition, range, content, wantsContent: true } as const;
 
     this.#reader.compare(known, STEP_MS, out, (_, isCurrent, failure, found) => {
-      if (failure) onDigest(null, 0);
-      else if (isCurrent) onDigest(content, 0);
-      else if (found?.content === this.#digestOf(subject)) onDigest(found.content, 0);
+      if (failure) onDigest(null);
+      else if (isCurrent) onDigest(content);
+      else if (found?.content === this.#digestOf(subject)) onDigest(found.content);
       else this.#readVersions(subject, out, onDigest);
     });
   }
 
   #readVersions(subject: Subject, out: ReplicaOut, onDigest: OnDigest): void {
     this.#reader.readVersions(subject, STEP_MS, out, found => {
-      if (!found) return onDigest(null, 0);
+      if (!found) return onDigest(null);
 
       const look = (count: number): void => {
-        if (this.#includes(subject, found)) onDigest(this.#digestOf(subject), found.newest.size);
-        else if (count === LAG_COUNT_MAX) onDigest(null, found.newest.size);
+        if (this.#includes(subject, found)) onDigest(this.#digestOf(subject));
+        else if (count === LAG_COUNT_MAX) onDigest(null);
         else this.#reader.after(LAG_MS, () => look(count + 1), out);
       };
       look(0);

@@ -15,6 +15,9 @@ const ATTEMPT_COUNT_MAX = 4;
 /** So many of those attempts go to the teller if a range only has to catch up. Later ones also find a teller that fails. */
 const TELLER_ATTEMPT_COUNT = 2;
 
+/** So many attempts that a slow writer has held up do not count. A turn would make all other writers wait for it, too. */
+const LOCKED_COUNT_MAX = 8;
+
 /** How long a checker may take for its result, with the check before it and the pause between them. */
 const RESULT_MS = 5_000;
 
@@ -38,7 +41,7 @@ export interface Tracked {
 }
 
 /** One digest for each range, or null if that has none. */
-type OnResult = (digests: ObserveChecked['digests']) => void;
+type OnResult = (digests: ObserveChecked['digests'], isLocked?: boolean) => void;
 
 /** With `tellerOf`, the ranges only have to catch up: see `CrowdCatchUps`. It returns undefined while there is no teller. */
 type Wanted = { readonly ranges: readonly Tracked[]; readonly tellerOf?: () => PeerId | undefined };
@@ -92,12 +95,15 @@ export class CrowdCheckpoints {
   #reach(wanted: Wanted, out: ReplicaOut, onDone: OnReached): void {
     const { ranges } = wanted;
     let wasLate = false;
+    let lockedCount = 0;
     const attempt = (count: number): void => {
       const isPossible = ranges.length <= KEYS_MAX && ranges.every(one => one.isWanted());
       if (!isPossible || count > ATTEMPT_COUNT_MAX) return onDone(null);
 
-      this.#attempt(count <= TELLER_ATTEMPT_COUNT ? wanted : { ranges }, out, (digests, late) => {
+      this.#attempt(count <= TELLER_ATTEMPT_COUNT ? wanted : { ranges }, out, (digests, late, isLocked) => {
         if (digests) return onDone(digests);
+        if (isLocked && ++lockedCount <= LOCKED_COUNT_MAX) return attempt(count);
+
         if (wasLate) for (const one of late) one.onTellerLate();
         wasLate = late.length > 0;
         attempt(count + 1);
@@ -106,15 +112,15 @@ export class CrowdCheckpoints {
     attempt(1);
   }
 
-  onChecked({ number, digests }: ObserveChecked): void {
-    this.#open.get(number)?.(digests);
+  onChecked({ number, digests, isLocked }: ObserveChecked): void {
+    this.#open.get(number)?.(digests, isLocked);
   }
 
   /** `late`: the ranges whose reports have not led to their digests in time. */
   #attempt(
     wanted: Wanted,
     out: ReplicaOut,
-    onDone: (digests: readonly string[] | null, late: readonly Tracked[]) => void,
+    onDone: (digests: readonly string[] | null, late: readonly Tracked[], isLocked: boolean) => void,
   ): void {
     const { ranges } = wanted;
     let digests: readonly string[] | null = null;
@@ -134,10 +140,10 @@ export class CrowdCheckpoints {
     const missing = (): typeof trails =>
       trails.filter(({ seen }, at) => !seen.has(digests?.[at] ?? ''));
 
-    const end = (result: readonly string[] | null, late: readonly Tracked[] = []): void => {
+    const end = (result: readonly string[] | null, late: readonly Tracked[] = [], isLocked = false): void => {
       cancelWait();
       for (const { tracked, listener } of trails) tracked.listeners.delete(listener);
-      onDone(result, late);
+      onDone(result, late, isLocked);
     };
     const decide = (): void => {
       if (!digests) return;
@@ -146,9 +152,9 @@ export class CrowdCheckpoints {
       else if (open.some(({ hasLeapt }) => hasLeapt)) end(null);
     };
 
-    this.#ask(wanted, out, result => {
+    this.#ask(wanted, out, (result, isLocked) => {
       const found = result.filter(digest => digest !== null);
-      if (found.length !== ranges.length) return end(null);
+      if (found.length !== ranges.length) return end(null, [], isLocked);
 
       digests = found;
       const onLate = (): void =>
@@ -193,9 +199,9 @@ export class CrowdCheckpoints {
   #send(batch: readonly Asked[], out: ReplicaOut): void {
     const { post, ring } = this.#parts;
     const all = batch.flatMap(({ ranges }) => ranges);
-    const share: OnResult = digests => {
+    const share: OnResult = (digests, isLocked) => {
       const rest = [...digests];
-      for (const { ranges, onResult } of batch) onResult(rest.splice(0, ranges.length));
+      for (const { ranges, onResult } of batch) onResult(rest.splice(0, ranges.length), isLocked);
     };
     const tellerOf = batch[0]?.tellerOf;
     const checker = this.#checkerFor(all, tellerOf?.(), out);
@@ -207,10 +213,10 @@ export class CrowdCheckpoints {
     const number = this.#number;
 
     const cancel = this.#timers.after(RESULT_MS, () => this.#open.get(number)?.([]), out);
-    this.#open.set(number, digests => {
+    this.#open.set(number, (digests, isLocked) => {
       this.#open.delete(number);
       cancel();
-      share(digests);
+      share(digests, isLocked);
     });
 
     const ranges = all.map(({ partition, range, content }) => ({ partition, range, content }));

@@ -60,9 +60,10 @@ export class CheckRequests {
     return taken;
   }
 
-  answer(requests: readonly ObserveCheck[], digestOf: (one: Subject) => string | null): void {
+  answer(requests: readonly ObserveCheck[], digestOf: (one: Subject) => string | null, isLocked = false): void {
     for (const { observer, number, ranges } of requests) {
-      const result = { type: 'observe.checked', number, digests: ranges.map(digestOf) } as const;
+      const digests = ranges.map(digestOf);
+      const result = { type: 'observe.checked', number, digests, ...(isLocked && { isLocked }) } as const;
       this.#parts.router.send(observer.position, result, observer.peer);
     }
   }

@@ -59,7 +59,7 @@ function watchVotes({ phones }: Poll, offline = false): (count: number) => boole
   const counts = phones.map(() => 0);
   for (const [at, ring] of phones.entries()) {
     const votes = collection(ring, 'votes', { offline });
-    votes.where({}).observe(rows => (counts[at] = rows.length));
+    votes.where({}).observe(rows => (counts[at] = rows.length), { size: 1_000 });
   }
   return count => counts.every(one => one === count);
 }
@@ -151,7 +151,7 @@ describe('a poll', function () {
         const rows = Array.from({ length: 200 }, (_, at) => ({ id: `row ${at}`, choice: at }));
         await collection(teacher, 'votes').insertAll(rows);
         const shows = watchVotes(poll);
-        await until(sim, () => shows(50));
+        await until(sim, () => shows(201));
 
         const newer = await world.join();
         const sent = poll.record();
