@@ -6,7 +6,8 @@ import { joinPage } from '../frame/frame.ts';
 import { ownCommits } from '../frame/own-commits.ts';
 import { showEndIfKilled } from '../frame/sudden-end.ts';
 import { Picture } from '../tour/picture.ts';
-import { Tour } from '../tour/tour.ts';
+import { Tour, type Written } from '../tour/tour.ts';
+import { traced } from '../tour/traced.ts';
 import { ACCOUNTS, Bank, keyOf } from './bank.ts';
 import { BankPage } from './page.ts';
 
@@ -34,13 +35,14 @@ function setUsable(isUsable: boolean): void {
 }
 
 /** Pays Ada from the first account that can afford it. If she has all the money, she pays Ben. */
-async function moveMoney(ring: Tabring): Promise<string> {
+async function moveMoney(ring: Tabring): Promise<Written> {
   const bank = new Bank(ring);
   await bank.open();
   for (const from of ACCOUNTS.toReversed()) {
     const to = from === 'Ada' ? 'Ben' : 'Ada';
-    const isDone = await bank.transfer({ from, to, amount: TOUR_AMOUNT });
-    if (isDone) return `A transfer of ${TOUR_AMOUNT} from ${from} to ${to}`;
+    const transfer = (): Promise<boolean> => bank.transfer({ from, to, amount: TOUR_AMOUNT });
+    const { result: isDone, commit } = await traced(ring, key => key === keyOf(to), transfer);
+    if (isDone) return { subject: `A transfer of ${TOUR_AMOUNT} from ${from} to ${to}`, commit };
   }
   throw new Error('No account has enough money.');
 }

@@ -3,9 +3,13 @@ import type { TransactionSource } from 'tabring/elements';
 /** The library's own keys begin with a control character. */
 const INTERNAL_PREFIX = '\0';
 
-/** Leaves out the library's own commits, such as those of a merge, and those of `hiddenKey`. They tell a visitor nothing. */
-export function ownCommits(source: TransactionSource, hiddenKey?: string): TransactionSource {
-  const isHidden = (key: string): boolean => key === hiddenKey || key.startsWith(INTERNAL_PREFIX);
+export function isInternalKey(key: string): boolean {
+  return key.startsWith(INTERNAL_PREFIX);
+}
+
+/** Leaves out the library's own commits, such as those of a merge, and those with a key that begins with `hiddenPrefix`. They tell a visitor nothing. */
+export function ownCommits(source: TransactionSource, hiddenPrefix = INTERNAL_PREFIX): TransactionSource {
+  const isHidden = (key: string): boolean => key.startsWith(hiddenPrefix) || isInternalKey(key);
   return {
     on: (type, listener) =>
       source.on(type, event => {

@@ -20,7 +20,7 @@ export const PAGES: readonly DemoPage[] = [
     path: '',
     name: 'Live ring',
     group: 'The ring',
-    summary: 'Store a value in one tab, and read it in another.',
+    summary: 'Tabs race for a seat in a theatre, and exactly one gets it.',
     isLive: true,
   },
   {
@@ -35,7 +35,7 @@ export const PAGES: readonly DemoPage[] = [
     path: 'demo/simulation/',
     name: 'Simulation',
     group: 'The ring',
-    summary: 'Hundreds of simulated tabs split into rings and merge again.',
+    summary: 'Hundreds of simulated tabs come and go, split into rings and merge again.',
     isLive: false,
   },
   {

@@ -6,7 +6,9 @@ import { joinPage } from '../frame/frame.ts';
 import { ownCommits } from '../frame/own-commits.ts';
 import { Picture } from '../tour/picture.ts';
 import { Tour } from '../tour/tour.ts';
+import { beginningWith } from './commit-feed.ts';
 import { offerSnapshots } from './snapshots.ts';
+import { Theatre } from './theatre.ts';
 import { answerSummaries, showTogether } from './together.ts';
 
 /** A ring cannot list its keys, so the page stores the list as a value. */
@@ -16,6 +18,10 @@ const OPTIONS = { placement: 'spread', onMerge: mergeLists } as const;
 
 const element = joinPage('demo', OPTIONS);
 const picture = new Picture('ring');
+const theatre = new Theatre(commit => {
+  // A new source is shown at once, also while an earlier commit is still being played.
+  if (element.ring) picture.commits.source = beginningWith(commit, ownCommits(element.ring, LIST_KEY));
+});
 const store = find('ring-store', RingStore);
 const fallback = find('.fallback', HTMLElement);
 
@@ -28,11 +34,11 @@ offerSnapshots(() => element.ring);
 new Tour(element, {
   join: { ...pageOptions('demo'), ...OPTIONS },
   picture,
-  key: FIRST_KEY,
-  onAdded: ring => answerSummaries(ring, { isTab: false }),
-  async write(ring: Tabring): Promise<string> {
-    await ring.put(FIRST_KEY, `hello at ${new Date().toLocaleTimeString()}`);
-    return `A new value of “${FIRST_KEY}”`;
+  key: '',
+  write: () => theatre.race(),
+  async onAdded(peer): Promise<void> {
+    answerSummaries(peer.ring, { isTab: false });
+    await theatre.admit(peer);
   },
 }).start();
 
@@ -75,6 +81,7 @@ element.addEventListener('ringready', ({ ring }) => {
   document.title = `${peerName(ring.id)} · tabring`;
   fallback.hidden = true;
   picture.commits.source = ownCommits(ring, LIST_KEY);
+  theatre.open(ring);
   followKeys(ring);
   showTogether(ring);
 });

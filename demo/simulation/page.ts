@@ -1,6 +1,8 @@
 import type { RingLog, RingTransaction, RingView } from 'tabring/elements';
 import type { PeerId } from 'tabring';
 import { ownCommits } from '../frame/own-commits.ts';
+import { describeCalls, drawCalls } from './call-chart.ts';
+import { CALL_PREFIX } from './crowd.ts';
 import { PEER_COUNT_MAX, World, type Figures } from './world.ts';
 
 /** Time that one animation frame may spend on the simulation; the rest is for drawing and input. */
@@ -86,7 +88,9 @@ export class Page {
   }
 
   showFigures(): void {
-    const { figures } = this.#world;
+    const { crowd, figures } = this.#world;
+    drawCalls(this.#find('calls', SVGSVGElement), crowd.periods);
+    this.#find('calls-text', HTMLElement).textContent = describeCalls(crowd);
     for (const [id, text] of Object.entries(inWords(figures))) {
       this.#find(id, HTMLElement).textContent = text;
     }
@@ -135,6 +139,7 @@ export class Page {
     on('transact', world => world.transact(this.#chosen));
     on('play', () => (this.isRunning = !this.isRunning));
     on('step', () => this.advance(STEP_MS));
+    this.#find('turnover', HTMLInputElement).addEventListener('input', () => this.#setTurnover(this.#world));
     const count = this.#find('peer-count', HTMLInputElement);
     count.addEventListener('input', () => {
       this.#find('peer-count-text', HTMLOutputElement).value = count.value;
@@ -145,12 +150,18 @@ export class Page {
     });
   }
 
+  #setTurnover({ crowd }: World): void {
+    crowd.perMinute = this.#find('turnover', HTMLInputElement).valueAsNumber;
+    this.#find('turnover-text', HTMLElement).textContent = String(crowd.perMinute);
+  }
+
   #newWorld(): World {
     const seed = this.#find('seed', HTMLInputElement).valueAsNumber;
     const peerCount = this.#find('peer-count', HTMLInputElement).valueAsNumber;
     const world = new World({ seed, peerCount });
+    this.#setTurnover(world);
     this.#view.source = world.ring;
-    this.#commits.source = ownCommits(world.ring);
+    this.#commits.source = ownCommits(world.ring, CALL_PREFIX);
     this.#log.clear();
     this.#log.source = world;
     return world;

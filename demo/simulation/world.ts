@@ -1,9 +1,12 @@
 import { TraceEvent, type PeerId, type TraceEntry } from 'tabring';
 import { findRings, SimulatedRing, type RingsFound } from 'tabring/elements/simulation';
 import { Random, Simulation, type PeerEvent, type SimulatedPeer } from 'tabring/simulation';
+import { Crowd } from './crowd.ts';
 
 export const PEER_COUNT_MAX = 500;
 
+/** What the manual recommends for a crowd. With three replicas, it blocks some keys within minutes. */
+const DEGREE = 6;
 /** Interval at which the first peers join. */
 const JOIN_MS = 10;
 /** Intervals of virtual time at which rings are counted, and events are summed up for the log. */
@@ -52,6 +55,7 @@ export interface Figures {
 export class World extends EventTarget {
   readonly simulation: Simulation;
   readonly ring: SimulatedRing;
+  readonly crowd: Crowd;
   /** Picks the victims of faults, independently of the simulation's own randomness. */
   readonly #random: Random;
   readonly #rates: { readonly atMs: number; readonly messageCount: number }[] = [];
@@ -71,9 +75,10 @@ export class World extends EventTarget {
 
   constructor({ seed, peerCount }: WorldOptions) {
     super();
-    this.simulation = new Simulation({ seed, hasCodec: false, degree: 3, slotCount: 16 });
+    this.simulation = new Simulation({ seed, hasCodec: false, degree: DEGREE, slotCount: 16 });
     this.ring = new SimulatedRing(this.simulation);
     this.#random = new Random(seed ^ 0x5eed);
+    this.crowd = new Crowd(this.simulation, new Random(seed ^ 0xc0de));
     this.#waiting = peerCount;
     this.simulation.onEvent.push((host, event) => this.#onEvent(host, event));
   }
@@ -114,6 +119,7 @@ export class World extends EventTarget {
       if (this.#waiting > 0) {
         this.#waiting -= 1;
         this.simulation.addPeer();
+        if (this.#waiting === 0) this.crowd.start();
       }
       this.simulation.run(stepMs);
       this.#look();

@@ -3,6 +3,8 @@ import type { PeerWindow } from './peer-script.ts';
 
 export interface AddedPeer {
   readonly ring: Tabring;
+  /** The iframe's own copy of that entry, which belongs with its copy of the library. */
+  readonly loadCollections: PeerWindow['loadCollections'];
   /** Ends the peer at once, without a goodbye or a hand-over. */
   crash(): void;
 }
@@ -31,6 +33,7 @@ export async function addPeer(options: JoinOptions): Promise<AddedPeer> {
     addEventListener('pagehide', sayGoodbye, { capture: true });
     return {
       ring,
+      loadCollections: () => inner.loadCollections(),
       crash(): void {
         isCrashing = true;
         removeEventListener('pagehide', sayGoodbye, { capture: true });

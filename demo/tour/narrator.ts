@@ -1,4 +1,4 @@
-import { TabringError, type PeerId, type RingMember, type Tabring } from 'tabring';
+import { TabringError, type CommitTrace, type PeerId, type RingMember, type Tabring } from 'tabring';
 import { peerName } from 'tabring/elements';
 import { counted } from '../frame/words.ts';
 
@@ -7,15 +7,18 @@ const POLL_MS = 500;
 const READING_MS = 2_500;
 /** Larger groups of peers are counted, and not named. */
 const NAME_COUNT_MAX = 3;
-/** Each of a network's slots has one cell for each replica. */
-const SLOT_COUNT = 1_024;
 const LIST = new Intl.ListFormat('en-GB');
+
+export interface NarratorOptions {
+  say(text: string): void;
+  /** Called as soon as a peer is found to have gone, unless the page has crashed it. */
+  onDeparture(): void;
+}
 
 /** Reports arrivals, departures and repairs, as surveys of the ring find them. A calm ring costs no messages. */
 export class Narrator {
   readonly #ring: Tabring;
-  readonly #key: string;
-  readonly #say: (text: string) => void;
+  readonly #options: NarratorOptions;
   readonly #crashed = new Set<PeerId>();
   /** Peers that have ended since the last complete repair. */
   readonly #lost = new Set<PeerId>();
@@ -25,11 +28,9 @@ export class Narrator {
   #lastText = '';
   #reading: Promise<void> | undefined;
 
-  /** The report of a repair names the replicas of `key`. */
-  constructor(ring: Tabring, key: string, say: (text: string) => void) {
+  constructor(ring: Tabring, options: NarratorOptions) {
     this.#ring = ring;
-    this.#key = key;
-    this.#say = say;
+    this.#options = options;
   }
 
   /** Runs until the ring has left. */
@@ -52,14 +53,14 @@ export class Narrator {
 
   /** Shows the result of a button for long enough to be read. */
   announce(text: string): void {
-    this.#say(text);
+    this.#options.say(text);
     this.#reading = new Promise(resolve => setTimeout(resolve, READING_MS));
   }
 
   /** A survey cannot tell a crash from a closed tab. */
   noteCrash(peer: PeerId): void {
     this.#crashed.add(peer);
-    this.#say(`${peerName(peer)} crashed.`);
+    this.#options.say(`${peerName(peer)} crashed.`);
   }
 
   async #poll(): Promise<void> {
@@ -76,6 +77,8 @@ export class Narrator {
     running.push(...skipped);
     const arrived = running.filter(peer => before && !before.includes(peer));
     this.#running = running;
+    const departed = before?.filter(peer => !running.includes(peer)) ?? [];
+    if (departed.some(peer => !this.#crashed.has(peer))) this.#options.onDeparture();
     for (const peer of [
       ...(before ?? []),
       ...members.filter(isRecovering).map(({ ref }) => ref.peer),
@@ -91,7 +94,7 @@ export class Narrator {
       );
     } else if (this.#lost.size > 0) {
       const loss = this.#describeLoss();
-      await this.#report(`${loss} ${await this.#checkRepair(running, members)}`);
+      await this.#report(`${loss} ${this.#checkRepair(members)}`);
     }
   }
 
@@ -112,29 +115,45 @@ export class Narrator {
   }
 
   /** Returns the state of the repair as a sentence, and forgets the lost peers when it is complete. */
-  async #checkRepair(running: readonly PeerId[], members: readonly RingMember[]): Promise<string> {
+  #checkRepair(members: readonly RingMember[]): string {
     const its = this.#lost.size === 1 ? 'its' : 'their';
     if (members.some(isRecovering)) return `The ring is recovering ${its} replicas from disk…`;
     if (this.#ring.missing) return `Some data waits for ${its} return.`;
-    const replicas = await this.#ring.replicas(this.#key);
-    const owners = replicas.map(({ owner, state }) => (state === 'active' ? owner?.peer : null));
-    // A lost peer may have had replicas of other keys only.
-    const cellCount = members.reduce((sum, { cells = Infinity }) => sum + cells, 0);
-    const lacksCells = cellCount < SLOT_COUNT * replicas.length;
-    if (lacksCells || !owners.every(peer => peer && running.includes(peer))) {
-      return `The ring is replacing ${its} replicas…`;
-    }
+    if (!hasAllCells(this.#ring, members)) return `The ring is replacing ${its} replicas…`;
+
     this.#lost.clear();
-    if (replicas.every(({ version }) => version === 0)) return 'The ring is repaired.';
-    const peers = counted(new Set(owners).size, 'peer');
-    return `Repaired: “${this.#key}” has all ${replicas.length} replicas, on ${peers}.`;
+    const { degree } = this.#ring.snapshot().replicas;
+    const owners = counted(members.filter(({ cells }) => cells !== 0).length, 'peer');
+    return `Repaired: all data has its ${degree} replicas again, on ${owners}.`;
   }
 
   async #report(text: string): Promise<void> {
     await this.#reading;
-    if (text !== this.#lastText) this.#say(text);
+    if (text !== this.#lastText) this.#options.say(text);
     this.#lastText = text;
   }
+}
+
+/** Whether these peers have every replica of every slot. A peer of an early release does not tell, and is believed. */
+export function hasAllCells(ring: Tabring, members: readonly RingMember[]): boolean {
+  const { degree, slotCount = Infinity } = ring.snapshot().replicas;
+  const cellCount = members.reduce((sum, { cells = Infinity }) => sum + cells, 0);
+  return cellCount >= slotCount * degree;
+}
+
+/** Says where a write was stored, and why if that is a single peer. */
+export function describeCommit(ring: Tabring, { items }: CommitTrace): string {
+  const { hosted, successors, replicas } = ring.snapshot();
+  const owners = new Set(items.flatMap(({ isRead, participants }) => (isRead ? [] : participants)));
+  const adopted = hosted.filter(({ id }) => owners.has(id));
+  const note = adopted.length > 0 ? `, ${adopted.length} of them recovered from disk` : '';
+  if (owners.size > 1) return `committed on ${owners.size} peers${note}.`;
+
+  const hasOthers = successors.some(({ peer }) => peer !== ring.id);
+  const cause = hasOthers
+    ? 'They take some seconds to move to new peers, so try again.'
+    : 'Add peers, and they will share them.';
+  return `committed on 1 peer, which still has all ${replicas.degree} replicas. ${cause}`;
 }
 
 /** Whether this is the peer of a closed tab that still has replicas to hand over. */

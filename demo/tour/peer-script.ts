@@ -3,11 +3,13 @@
  * build, and reads its address.
  */
 import { Tabring, type JoinOptions } from 'tabring';
+import type * as Collections from 'tabring/collections';
 
 export const SCRIPT_URL = import.meta.url;
 
 export interface PeerWindow extends Window {
   joinRing(options: JoinOptions): Promise<Tabring>;
+  loadCollections(): Promise<typeof Collections>;
 }
 
 function joinRing(options: JoinOptions): Promise<Tabring> {
@@ -16,4 +18,4 @@ function joinRing(options: JoinOptions): Promise<Tabring> {
   return Tabring.join(options);
 }
 
-Object.assign(window, { joinRing });
+Object.assign(window, { joinRing, loadCollections: () => import('tabring/collections') });

@@ -1,9 +1,9 @@
-import { isRetryable, type JoinOptions, type PeerId, type Tabring } from 'tabring';
+import { isRetryable, type CommitTrace, type JoinOptions, type PeerId, type Tabring } from 'tabring';
 import type { TabRing } from 'tabring/elements';
 import { find } from '../frame/find.ts';
 import { counted, inWords } from '../frame/words.ts';
 import { addPeer, type AddedPeer } from './added-peer.ts';
-import { namesOf, Narrator } from './narrator.ts';
+import { describeCommit, hasAllCells, namesOf, Narrator } from './narrator.ts';
 import type { Picture } from './picture.ts';
 
 /** With the tab's own peer, there is one for each replica of a key. */
@@ -14,16 +14,23 @@ const SPREAD_TIMEOUT_MS = 60_000;
 const STEPS = ['add', 'write', 'crash'] as const;
 type Step = (typeof STEPS)[number];
 
+/** The outcome of the second button. */
+export interface Written {
+  /** The beginning of a sentence that ends with "committed on 4 peers". */
+  readonly subject: string;
+  /** Null if the commit was not seen. */
+  readonly commit: CommitTrace | null;
+}
+
 export interface TourOptions {
   /** The options with which the page's own peer joins. */
   readonly join: JoinOptions;
   readonly picture: Picture;
-  /** The key whose replicas are drawn and reported. */
+  /** The key whose replicas are drawn; empty for none. */
   readonly key: string;
-  /** Commits a write of that key. Resolves to its description, as the subject of a sentence. */
-  write(ring: Tabring): Promise<string>;
+  write(ring: Tabring): Promise<Written>;
   /** Registers the page's handlers on an added peer. */
-  onAdded?(ring: Tabring): void;
+  onAdded?(peer: AddedPeer): Promise<void>;
 }
 
 /** The three buttons that add peers to this tab, commit a write among them, and crash one. */
@@ -51,8 +58,11 @@ export class Tour {
           'Open more tabs. This one has no storage, so it cannot run further peers.';
       }
       say(`This tab is the peer ${namesOf([ring.id])}.`);
-      this.#narrator = new Narrator(ring, this.#options.key, text => {
-        if (this.#runningStep !== 'add') say(text); // That step reports its own progress.
+      this.#narrator = new Narrator(ring, {
+        say: text => {
+          if (this.#runningStep !== 'add') say(text); // That step reports its own progress.
+        },
+        onDeparture: () => this.#options.picture.show('ring'),
       });
       void this.#narrator.run();
       this.#updateButtons();
@@ -96,28 +106,19 @@ export class Tour {
       say(`Starting peer ${this.#added.length + 1} of ${ADDED_COUNT} in this tab…`);
       const peer = await addPeer({ ...this.#options.join, mayFound: false });
       this.#added.push(peer);
-      this.#options.onAdded?.(peer.ring);
+      await this.#options.onAdded?.(peer);
     }
     const peers = this.#added.map(peer => peer.ring.id);
     say(`${namesOf(peers)} run in this tab. Replicas are moving…`);
-    await untilSpread(ring, this.#options.key, [ring.id, ...peers]);
+    await untilSpread(ring, [ring.id, ...peers]);
     this.#narrator?.noteAdded(peers);
     say(`${namesOf(peers)} run in this tab, and share the replicas.`);
   }
 
   async #write(ring: Tabring): Promise<void> {
     say('Committing…');
-    let participants = new Set<PeerId>();
-    const stop = ring.on('transaction', ({ commit: { items } }) => {
-      if (!items.some(({ key, isRead }) => key === this.#options.key && !isRead)) return;
-      participants = new Set(items.flatMap(item => item.participants));
-    });
-    const subject = await this.#options.write(ring).finally(stop);
-    const adopted = ring.snapshot().hosted.filter(({ id }) => participants.has(id));
-    const note = adopted.length > 0 ? `, ${adopted.length} of them recovered from disk` : '';
-    this.#narrator?.announce(
-      `${subject} committed on ${counted(participants.size, 'peer')}${note}.`,
-    );
+    const { subject, commit } = await this.#options.write(ring);
+    this.#narrator?.announce(`${subject} ${commit ? describeCommit(ring, commit) : 'committed.'}`);
   }
 
   #crash(): void {
@@ -128,16 +129,16 @@ export class Tour {
   }
 }
 
-/** Waits until all replicas of the key are active, and none of these peers has more than one. */
-async function untilSpread(ring: Tabring, key: string, peers: readonly PeerId[]): Promise<void> {
+/** Waits until all replicas are active, and none of these peers has more than one for each slot. */
+async function untilSpread(ring: Tabring, peers: readonly PeerId[]): Promise<void> {
   const deadlineMs = performance.now() + SPREAD_TIMEOUT_MS;
   while (performance.now() < deadlineMs) {
     if (ring.missing) throw new Error('No replicas can move until the missing peers return.');
     try {
-      const replicas = await ring.replicas(key);
-      const owners = replicas.flatMap(({ owner }) => peers.filter(peer => peer === owner?.peer));
-      const areActive = replicas.every(({ state }) => state === 'active');
-      if (areActive && new Set(owners).size === owners.length) return;
+      const members = await ring.survey();
+      const { slotCount = 0 } = ring.snapshot().replicas;
+      const own = members.filter(({ ref }) => peers.includes(ref.peer));
+      if (hasAllCells(ring, members) && own.every(({ cells = 0 }) => cells <= slotCount)) return;
     } catch (error) {
       if (!isRetryable(error)) throw error;
     }

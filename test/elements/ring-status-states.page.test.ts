@@ -41,6 +41,17 @@ describe('the states of <ring-status>', () => {
     for (const state of ends) expect(all(await show(state), 'button')).to.have.length(0);
   });
 
+  it('do not count the missing tabs of a spread network as browsers', async () => {
+    const ring = new FakeRing();
+    ring.state = { ...ring.state, placement: 'spread' };
+    const state = STATES.find(([shown]) => shown.includes('2 other browsers'))!;
+    const element = await show(state, ring);
+    expect(textOf(one(element, 'strong'))).to.equal(
+      'Waiting for one or more other browsers to open this page.',
+    );
+    expect(textOf(one(element, 'ul'))).to.include('Unnamed tab');
+  });
+
   it('keep the sentence of a table that an earlier release has needed', async () => {
     setTexts('de', { 'missing.title': '{count} Browser fehlen.' });
     page.box.lang = 'de';

@@ -40,7 +40,7 @@ describe('the story of a commit', () => {
   it('tells who voted against it', () => {
     const trace = commitOf(REFS, { outcome: 'aborted', refuser: REFS[2]! });
     const vote = tellCommit(trace)[1]!;
-    expect(vote.text).to.contain('4 of 4 participants voted, 1 of them against');
+    expect(vote.text).to.contain('4 of 4 peers voted, 1 of them against');
     const refusals = vote.flights.filter(({ isRefusal }) => isRefusal);
     expect(new Set(refusals.map(({ from }) => from))).to.deep.equal(new Set([REFS[2]!.peer]));
   });
@@ -82,7 +82,36 @@ describe('<ring-transaction>', () => {
     expect(roles().get(REFS[4]!.peer)).not.to.match(/manager|replicated/);
     expect(textOf(one(view, '.outcome'))).to.equal('Committed in 20 ms');
     expect(keys()).to.deep.equal(['account/Ada', 'account/Ben']);
-    expect(all(view, '.label').map(textOf)).to.include('youTM');
+  });
+
+  it('names the roles only among the technical details', async () => {
+    const labels = (): string[] => all(view, '.label').map(textOf);
+    ring.commit(commitOf(REFS));
+    await until(() => labels().includes('you'), 'the plain label');
+    expect(textOf(one(view, '.stage'))).not.to.match(/TM|TP|home|manager/);
+
+    one(view, 'summary').click();
+    await until(() => labels().includes('youTM'), 'the role');
+    expect(textOf(one(view, 'details'))).to.include('transaction manager');
+  });
+
+  it('does not draw a peer alive that has gone since the commit', async () => {
+    const gone = (): unknown[] => all(view, '.actor.gone').map(actor => actor.dataset['peer']);
+    ring.commit(commitOf(REFS));
+    await told();
+    expect(gone()).to.deep.equal([]);
+
+    const [closed, left, bystander] = [REFS[1]!, REFS[2]!, REFS[6]!];
+    const later = ringOf(REFS.filter(each => each !== left && each !== bystander));
+    const members = later.members.map(member =>
+      member.ref === closed ? { ...member, isAdopted: true as const } : member,
+    );
+    ring.change({ ...later, members });
+
+    await until(() => gone().length > 0, 'the departures');
+    expect(gone()).to.deep.equal([closed.peer, left.peer]);
+    expect(all(view, '.label.gone')).to.have.length(2);
+    expect(all(view, '.other')).to.have.length(1);
   });
 
   it('tells all phases one after the other, and stays at the end', async () => {
@@ -108,7 +137,7 @@ describe('<ring-transaction>', () => {
     await until(() => shownPhase() === 'Prepare', 'the first phase');
     press(one(view, '.phase.shown button'), 'ArrowRight');
     await until(() => shownPhase() === 'Vote', 'the second phase');
-    expect(textOf(one(view, '[role=status]'))).to.match(/^Vote: 4 of 4 participants voted/);
+    expect(textOf(one(view, '[role=status]'))).to.match(/^Vote: 4 of 4 peers voted/);
     expect(view.shadowRoot!.activeElement).to.equal(one(view, '.phase.shown button'));
     await until(() => all(view, '.flight.vote').length === 4, 'all votes');
     press(one(view, '.phase.shown button'), 'ArrowLeft');
@@ -138,7 +167,7 @@ describe('<ring-transaction>', () => {
     expect(textOf(one(view, '.phase.shown .text'))).to.equal('0 have confirmed so far.');
     ring.commit(commitOf(REFS));
     await until(
-      () => /All participants have confirmed/.test(textOf(one(view, '.phase.shown'))),
+      () => /All peers have confirmed/.test(textOf(one(view, '.phase.shown'))),
       'it is settled',
     );
     expect(number()).to.equal('1 of 1');

@@ -326,6 +326,20 @@ describe('<ring-view> drawing a snapshot', () => {
     expect(details()).to.include(snapshot.self!.peer);
   });
 
+  it('names roles, fingers and versions only among the technical details', async () => {
+    const refs = randomRefs(5, 5);
+    const replicas = replicasOf('key', refs).map(replica => ({ ...replica, owner: refs[1]! }));
+    const view = await draw(ringOf(refs), { replicas });
+    one<SVGElement>(view, `[data-peer="${refs[1]!.peer}"]`).focus();
+    await view.updateComplete;
+    const shown = (): string => one(view, '.aside').innerText;
+    expect(shown()).to.include('holds 4 replicas of the key');
+    expect(shown()).not.to.match(/successor|predecessor|finger|version/i);
+
+    one(view, 'summary').click();
+    expect(shown()).to.include('your successor, finger').and.include('version 3');
+  });
+
   it('shows the transport of each link on its line, in the legend and to screen readers', async () => {
     const snapshot = randomRing(4);
     const kinds = ['peerjs', 'simple-peer', 'local'] as const;

@@ -67,6 +67,9 @@ describe('the page of the simulation, with time in our hands', () => {
     expect(button('heal').disabled).to.equal(false);
     page.advance(SPLIT_MS);
     expectFigures({ rings: '2', peers: '60' });
+    const [succeeded, all] = calls();
+    expect(succeeded, 'the chart counts the calls without a majority').to.be.below(all!);
+    expect(document.querySelector<SVGPathElement>('#calls .failed')!.getBBox().height).to.be.above(0);
     heal(MERGE_MS);
     expectFigures({ rings: '1', branches: '0', suspicions: '0' });
     expect(figure('merge')).to.match(/^\d+\.\d\d s$/);
@@ -91,6 +94,27 @@ describe('the page of the simulation, with time in our hands', () => {
     button('add').click();
     page.advance(SPLIT_MS);
     expectFigures({ peers: '104', rings: '1', branches: '0' });
+  });
+
+  const calls = (): number[] => textOf(find('calls-text', HTMLElement)).match(/\d+/g)!.map(Number);
+
+  it('keeps its calls succeeding while people come and go', () => {
+    const turnover = find('turnover', HTMLInputElement);
+    turnover.value = turnover.max;
+    turnover.dispatchEvent(new Event('input'));
+    page.advance(30_000);
+
+    const [succeeded, all, departureCount] = calls();
+    expect(departureCount).to.be.within(20, 40);
+    expect(all).to.be.above(150);
+    expect(succeeded).to.equal(all);
+    expect(page.world.simulation.hosts.size).to.equal(60 + departureCount!);
+
+    turnover.value = '0';
+    turnover.dispatchEvent(new Event('input'));
+    page.advance(5_000);
+    expect(calls()[2]).to.equal(departureCount);
+    expectFigures({ peers: '60', rings: '1' });
   });
 
   it('takes false suspicions back', async () => {

@@ -130,6 +130,8 @@ export interface RingSnapshot {
   readonly members: readonly RingMember[];
   readonly replicas: {
     readonly degree: number;
+    /** The number of slots into which the network divides its keys. Each has `degree` cells. Missing before the peer has joined. */
+    readonly slotCount?: number;
     /** Active cells that this peer is responsible for. One cell is one replica of one slot of keys. */
     readonly activeCells: number;
     /** Cells whose owners are being changed, and which answer no requests meanwhile. */

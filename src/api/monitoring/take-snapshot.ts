@@ -80,6 +80,7 @@ export function peerSnapshot(peer: Peer | null, surroundings: SnapshotSurroundin
     standby: keeper?.standby?.state ?? null,
     replicas: {
       degree: state?.terms?.degree ?? 0,
+      ...(state?.terms && { slotCount: state.terms.slotCount }),
       activeCells: keeper?.cellsIn('active').length ?? 0,
       frozenCells: keeper?.cellsIn('frozen').length ?? 0,
       learningCells: keeper?.cellsIn('learning').length ?? 0,

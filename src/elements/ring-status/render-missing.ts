@@ -28,6 +28,8 @@ export type ContinueView = {
 export type MissingView = ContinueView & {
   readonly missing: MissingTabs;
   readonly isOfflineEnabled: boolean;
+  /** Whether the placement is spread. A missing peer is then one tab, and otherwise stands for its browser. */
+  readonly isSpread: boolean;
   /** Whether the network is a continuation already; `renderContinuation` then offers its end. */
   readonly isContinuation: boolean;
 };
@@ -39,20 +41,23 @@ export function renderMissing(view: MissingView): TemplateResult {
   const effect = `missing.${isOfflineEnabled ? 'offline' : missing.reason}` as const;
   return renderNotice({
     part: 'waiting',
-    sentence: isDamaged ? words.text('missing.damagedTitle') : sayWhoIsMissing(missing, words),
+    sentence: isDamaged ? words.text('missing.damagedTitle') : sayWhoIsMissing(view),
     summary: words.text(isDamaged ? 'status.details' : 'missing.who'),
     details: html`<p>${words.text(isDamaged ? 'missing.damaged' : effect)}</p>
-      ${renderPeers(missing, words)} ${missing.canContinue ? renderChoices(view) : nothing}`,
+      ${renderPeers(view)} ${missing.canContinue ? renderChoices(view) : nothing}`,
   });
 }
 
-function sayWhoIsMissing({ peers, willContinue }: MissingTabs, words: Words): unknown {
+function sayWhoIsMissing({ missing, isSpread, words }: MissingView): unknown {
+  const { peers, willContinue } = missing;
   if (willContinue) return words.text('missing.willContinue');
   const labels = [...new Set(peers.map(({ label }) => label))];
   const names = labels.filter(label => label !== null);
   if (labels.includes(ALWAYS_ON_LABEL)) return words.text('status.waiting');
   const canAsk = names.length === labels.length && names.length <= ASKED_COUNT_MAX;
-  return words.parts(canAsk ? words.prefer('missing.ask', 'missing.title') : 'missing.title', {
+  const isCounted = !isSpread || peers.length === 1;
+  const title = isCounted ? 'missing.title' : words.prefer('missing.uncounted', 'missing.title');
+  return words.parts(canAsk ? words.prefer('missing.ask', title) : title, {
     count: peers.length,
     names: html`<bdi>${words.list(names, 'long')}</bdi>`,
   });
@@ -91,12 +96,14 @@ function renderForGood(view: ContinueView): TemplateResult {
   </details>`;
 }
 
-function renderPeers({ peers }: MissingTabs, words: Words): TemplateResult {
+function renderPeers(view: MissingView): TemplateResult {
+  const { missing, words } = view;
+  const { peers } = missing;
   // A label says more than an id, so those peers are named first.
   const sorted = peers.toSorted((a, b) => Number(a.label === null) - Number(b.label === null));
   const moreCount = peers.length - NAMED_COUNT_MAX;
   return html`<ul>
-    ${sorted.slice(0, NAMED_COUNT_MAX).map(peer => renderPeer(peer, words))}
+    ${sorted.slice(0, NAMED_COUNT_MAX).map(peer => renderPeer(peer, view))}
     ${moreCount > 0 ? html`<li>${words.text('status.more', { count: moreCount })}</li>` : nothing}
   </ul>`;
 }
@@ -139,9 +146,10 @@ function timeText(atMs: number, timeStyle: 'short' | 'medium', words: Words): st
   return words.time(atMs, { timeStyle, dateStyle: isToday ? undefined : 'medium' });
 }
 
-function renderPeer(peer: MissingTabs['peers'][number], words: Words): TemplateResult {
+function renderPeer(peer: MissingTabs['peers'][number], { isSpread, words }: MissingView): TemplateResult {
   const { id, label, sinceMs, presentMs } = peer;
-  const name = label ?? words.text('missing.unnamed', { name: peerName(id), id: shortName(id) });
+  const unnamed = isSpread ? words.prefer('missing.unnamedTab', 'missing.unnamed') : 'missing.unnamed';
+  const name = label ?? words.text(unnamed, { name: peerName(id), id: shortName(id) });
   const time = timeText(sinceMs, 'short', words);
   const isBrief = presentMs !== undefined && presentMs < PRESENT_MS_MAX;
   return html`<li>

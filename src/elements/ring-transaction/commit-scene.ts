@@ -10,7 +10,7 @@ import {
   shortestTurn,
   type Point,
 } from '../ring-view/circle.ts';
-import { boxAround, placeLabels, type PlacedLabel } from '../ring-view/labels.ts';
+import { boxAround, labelGapPx, placeLabels, type PlacedLabel } from '../ring-view/labels.ts';
 import { spread, warp } from '../ring-view/spread.ts';
 import type { Stage } from '../ring-view/stage.ts';
 import { nameLines } from '../shared/names.ts';
@@ -26,6 +26,8 @@ export interface ActorShape {
   readonly isManager: boolean;
   readonly isReplicatedManager: boolean;
   readonly isSelf: boolean;
+  /** Whether it has left the ring since, or its tab has ended. */
+  readonly isGone: boolean;
   /** The numbers of the items that it holds. */
   readonly items: readonly number[];
   readonly state: ItemState;
@@ -61,6 +63,10 @@ export interface SceneMoment {
   /** Progress of that phase, 0 to 1. */
   readonly progress: number;
   readonly stage: Stage;
+  /** Peers that have left the ring, or whose tab has ended. */
+  readonly gone: ReadonlySet<PeerId>;
+  /** Whether the labels also name the roles. */
+  readonly hasRoles: boolean;
 }
 
 const MANAGER_SCALE = 1.35;
@@ -69,12 +75,12 @@ const HELD_PX = 6;
 
 /** Computes every shape of a commit at one moment. */
 export function composeCommit({ trace, places }: SeenCommit, moment: SceneMoment): CommitScene {
-  const { stage, phases, phase } = moment;
+  const { stage, phases, phase, gone } = moment;
   const cast = castOf(trace);
   const refs = cast.flatMap(peer => places.refs.get(peer) ?? []);
   refs.sort((a, b) => a.position - b.position);
   const exact = refs.map(ref => angleOf(ref.position));
-  const gapPx = 2 * (stage.dotPx * MANAGER_SCALE + HELD_PX);
+  const gapPx = Math.max(2 * (stage.dotPx * MANAGER_SCALE + HELD_PX), labelGapPx(refs.length, stage));
   const angles = spread(
     exact,
     refs.map(() => gapPx / stage.radiusPx),
@@ -88,6 +94,7 @@ export function composeCommit({ trace, places }: SeenCommit, moment: SceneMoment
       isManager,
       isReplicatedManager: trace.replicatedManagers.includes(peer),
       isSelf: peer === places.self,
+      isGone: gone.has(peer),
       items: itemsOf(trace, peer),
       state: stateOf(peer, moment),
       angle,
@@ -97,7 +104,7 @@ export function composeCommit({ trace, places }: SeenCommit, moment: SceneMoment
   });
   const toShown = warp(exact, angles);
   const others = [...places.refs.values()]
-    .filter(ref => !cast.includes(ref.peer))
+    .filter(ref => !cast.includes(ref.peer) && !gone.has(ref.peer))
     .map(ref => pointAt(toShown(angleOf(ref.position)), stage.radiusPx));
   const byId = new Map(actors.map(actor => [actor.peer, actor]));
   const shown = phases[phase];
@@ -111,7 +118,7 @@ export function composeCommit({ trace, places }: SeenCommit, moment: SceneMoment
       const far = arrival(flight, shown, moment.progress);
       return far > 0 ? [flightShape({ ...flight, from, to }, shown.name, far)] : [];
     }),
-    labels: labels(actors, stage),
+    labels: labels(actors, moment),
     missingCount: cast.length - refs.length,
   };
 }
@@ -173,12 +180,12 @@ export function rolesOf({ isManager, isReplicatedManager }: ActorShape): string 
   return isReplicatedManager ? 'home' : 'TP';
 }
 
-function labels(actors: readonly ActorShape[], stage: Stage): PlacedLabel<ActorShape>[] {
+function labels(actors: readonly ActorShape[], { stage, hasRoles }: SceneMoment): PlacedLabel<ActorShape>[] {
   const { widthPx, heightPx, fontPx, radiusPx } = stage;
   const requests = actors.map(actor => ({
     subject: actor,
-    lines: [...(actor.isSelf ? ['you'] : nameLines(actor.name)), rolesOf(actor)],
-    places: [0, 12, -12].map(aside => ({
+    lines: [...(actor.isSelf ? ['you'] : nameLines(actor.name)), ...(hasRoles ? [rolesOf(actor)] : [])],
+    places: [0, 12, -12, 24, -24].map(aside => ({
       angle: actor.angle + aside / radiusPx,
       radius: radiusPx + actor.radius + HELD_PX + 3,
     })),

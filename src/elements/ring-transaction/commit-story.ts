@@ -89,7 +89,7 @@ function prepare(trace: CommitTrace, votes: readonly Flight[]): Part {
   const repeats = stepsOf(trace, 'repeat').length;
   const again = repeats > 0 ? ` ${repeats} of the requests had to be resent.` : '';
   const keys = trace.items.length === 1 ? 'the key' : `${trace.items.length} keys`;
-  const text = `The manager asks the replicas to lock ${keys}.${again}`;
+  const text = `The writer asks the replicas to lock ${keys}.${again}`;
   return { name: 'prepare', title: 'Prepare', text, flights };
 }
 
@@ -98,20 +98,20 @@ function vote(trace: CommitTrace, flights: readonly Flight[]): Part {
   const refusers = new Set(flights.filter(flight => flight.isRefusal).map(({ from }) => from));
   const all = new Set(trace.items.flatMap(item => item.participants));
   const no = refusers.size > 0 ? `, ${refusers.size} of them against` : '';
-  const text = `${voters.size} of ${all.size} participants voted${no}. A unanimous vote decides.`;
+  const text = `${voters.size} of ${all.size} peers voted${no}. A unanimous vote decides.`;
   return { name: 'vote', title: 'Vote', text, flights };
 }
 
 /** The phase that follows if a participant disagreed or did not answer in time. */
 function accepted(trace: CommitTrace, atMs: number): Part {
   const text =
-    'The vote was not unanimous in time, so the home participants accept the majority’s result.';
+    'The vote was not unanimous in time, so the replicas of the first key accept the majority’s result.';
   return { name: 'accepted', title: 'Accepted', text, flights: toHome(trace, atMs) };
 }
 
 /** The phase that follows if not all votes came in time, or the owners of a key had just changed. */
 function ended(trace: CommitTrace, atMs: number): Part {
-  const text = 'Votes are missing, so the manager asks the home participants to decide.';
+  const text = 'Votes are missing, so the writer asks the replicas of the first key to decide.';
   return { name: 'lead', title: 'Ended early', text, flights: toHome(trace, atMs) };
 }
 
@@ -132,8 +132,8 @@ function decision(trace: CommitTrace): Part {
     });
   const text =
     trace.outcome === 'committed'
-      ? 'Commit: the participants store the new values and unlock.'
-      : 'Abort: the participants unlock, and nothing changes.';
+      ? 'Commit: the replicas store the new values and unlock.'
+      : 'Abort: the replicas unlock, and nothing changes.';
   return { name: 'decision', title: 'Decision', text, flights };
 }
 
@@ -145,7 +145,7 @@ function acknowledged(trace: CommitTrace): Part {
       : [{ from: peer, to: trace.manager, fromMs: (fromMs + atMs) / 2, untilMs: atMs }],
   );
   const text = trace.isSettled
-    ? 'All participants have confirmed.'
+    ? 'All peers have confirmed.'
     : `${flights.length} ${flights.length === 1 ? 'has' : 'have'} confirmed so far.`;
   return { name: 'acknowledged', title: 'Acknowledged', text, flights };
 }

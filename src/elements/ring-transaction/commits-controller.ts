@@ -1,8 +1,9 @@
 import type { LitElement } from 'lit';
+import type { RingSnapshot } from '../../api/monitoring/snapshot.ts';
 import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
 import { textOf } from '../../core/replication/locks/plan.ts';
 import type { CommitTrace } from '../../core/transaction/transaction-contract.ts';
-import { isOverview } from '../ring-overview/ring-source.ts';
+import { isOverview, type RingOverview } from '../ring-overview/ring-source.ts';
 import { knownRefs } from '../ring-view/model.ts';
 import { SurveyController } from '../ring-view/survey-controller.ts';
 import { Frame } from '../shared/frame.ts';
@@ -70,6 +71,13 @@ export class CommitsController extends RingController {
     this.#source = source;
     this.clear();
     this.#follow();
+  }
+
+  /** The ring as it is now. If this peer's neighbours have changed, a survey follows. */
+  lookAround(): RingSnapshot | RingOverview | undefined {
+    const snapshot = (this.#source ?? this.ring)?.snapshot();
+    if (snapshot && !isOverview(snapshot)) this.#survey.notice(snapshot);
+    return snapshot;
   }
 
   clear(): void {

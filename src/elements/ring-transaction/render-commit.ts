@@ -6,6 +6,13 @@ import { colourOf } from '../ring-view/model.ts';
 import type { Stage } from '../ring-view/stage.ts';
 import { rolesOf, type ActorShape, type CommitScene, type FlightShape } from './commit-scene.ts';
 
+/** What the peers in the drawing do, in plain words. */
+export const PART_TEXTS = {
+  manager: 'asks for the commit',
+  participant: 'has a replica, and votes',
+  gone: 'gone',
+} as const;
+
 /** Renders the ring, the messages of one phase, and the peers that take part in the commit. */
 export function renderCommit(scene: CommitScene, stage: Stage): SVGTemplateResult {
   return svg`<circle class="base" r=${show(stage.radiusPx)}></circle>
@@ -35,6 +42,7 @@ function renderActor(actor: ActorShape): SVGTemplateResult {
     actor: true,
     manager: isManager,
     replicated: isReplicatedManager,
+    gone: actor.isGone,
   };
   const span = TURN / items.length;
   const gap = items.length === 1 ? 0 : 0.3;
@@ -60,16 +68,21 @@ function renderLabel(
 ): SVGTemplateResult {
   const linePx = fontPx * 1.25;
   const top = centre.y - ((lines.length - 1) * linePx) / 2;
-  const classes = { label: true, self: subject.isManager };
+  const classes = { label: true, self: subject.isManager, gone: subject.isGone };
   return svg`<text class=${classMap(classes)} part="label" font-size=${fontPx}>
     ${lines.map(
       (line, index) =>
-        svg`<tspan class=${index < lines.length - 1 ? 'name' : 'role'} x=${show(centre.x)} y=${show(top + index * linePx)}>${line}</tspan>`,
+        svg`<tspan class=${line === rolesOf(subject) ? 'role' : 'name'} x=${show(centre.x)} y=${show(top + index * linePx)}>${line}</tspan>`,
     )}
   </text>`;
 }
 
-/** Describes the role of each peer. */
+/** Describes the part of each peer. */
 export function describeCast({ actors }: CommitScene): string {
-  return actors.map(actor => `${actor.isSelf ? 'you' : actor.name}: ${rolesOf(actor)}`).join('; ');
+  const describe = (actor: ActorShape): string => {
+    const part = actor.isManager ? PART_TEXTS.manager : PART_TEXTS.participant;
+    const gone = actor.isGone ? `, ${PART_TEXTS.gone}` : '';
+    return `${actor.isSelf ? 'you' : actor.name}: ${part}${gone}`;
+  };
+  return actors.map(describe).join('; ');
 }

@@ -64,7 +64,7 @@ export const styles = css`
     --_role: var(--_peer);
   }
 
-  .actor.replicated,
+  .technical .actor.replicated:not(.manager, .gone),
   .legend .replicated {
     --_role: var(--_finger);
   }
@@ -74,7 +74,34 @@ export const styles = css`
     --_role: var(--_self);
   }
 
-  .legend {
+  .actor.gone,
+  .legend .gone {
+    --_role: var(--_muted);
+  }
+
+  .sample::before {
+    content: '';
+    box-sizing: border-box;
+    inline-size: 0.8em;
+    block-size: 0.8em;
+    border: 1.5px solid var(--_role);
+    border-radius: 50%;
+    background: var(--_role);
+  }
+
+  .sample.gone::before {
+    background: none;
+  }
+
+  summary {
+    inline-size: fit-content;
+    padding-block: 0.2rem;
+    color: var(--_muted);
+    font-size: 0.9em;
+    cursor: pointer;
+  }
+
+  .stage .legend {
     justify-content: center;
   }
 
@@ -90,6 +117,20 @@ export const styles = css`
 
   .dot {
     fill: var(--_role);
+  }
+
+  .layout:not(.technical) .eye {
+    display: none;
+  }
+
+  .gone .dot {
+    fill: var(--_surface);
+    stroke: var(--_role);
+    stroke-width: 1.5;
+  }
+
+  .gone .held {
+    display: none;
   }
 
   .held {
@@ -122,6 +163,11 @@ export const styles = css`
 
   .label.self .name {
     fill: var(--_self);
+  }
+
+  .label.gone .name {
+    fill: var(--_muted);
+    text-decoration: line-through;
   }
 
   /* Shown inside the circle. */

@@ -14,7 +14,8 @@ import { composeCommit } from './commit-scene.ts';
 import { decidedMs, tellCommit, type Phase, type PhaseName } from './commit-story.ts';
 import { CommitsController, type SeenCommit } from './commits-controller.ts';
 import { PlaybackController } from './playback-controller.ts';
-import { describeCast, renderCommit } from './render-commit.ts';
+import { PresenceController } from './presence-controller.ts';
+import { describeCast, PART_TEXTS, renderCommit } from './render-commit.ts';
 import { styles } from './ring-transaction.styles.ts';
 import type { TransactionSource } from './transaction-source.ts';
 
@@ -30,7 +31,7 @@ const LABEL_LENGTH = 7;
  * Draws how transactions commit: the manager, the participants of each key, the home participants that decide when
  * the votes differ, and the messages of each phase, slowly enough to follow. It shows the newest
  * commit as soon as the one before has been played. A user who steps back, with the buttons or the arrow keys, stays
- * at that commit.
+ * at that commit. A peer that has gone since is hollow. The roles appear when the technical details are open.
  *
  * A `Tabring` reports the transactions of its own peer, including writes of one key. The manager knows when it sent
  * and received messages; the times of their arrival at other peers are estimated.
@@ -39,9 +40,10 @@ const LABEL_LENGTH = 7;
  * @csspart stage - The container of the drawing.
  * @csspart ring - The drawing itself.
  * @csspart peer - One peer that takes part in the commit.
- * @csspart label - The name and the role beside a peer.
+ * @csspart label - The name beside a peer, and its role.
  * @csspart message - One message of the phase that is shown.
- * @csspart legend - The legend of the roles.
+ * @csspart legend - The legend of the peers.
+ * @csspart facts - The disclosure with the technical details.
  * @csspart outcome - How the transaction ended, and after how long.
  * @csspart phases - The list of phases.
  * @csspart items - The keys of the transaction.
@@ -64,10 +66,13 @@ export class RingTransaction extends BaseElement {
   @property({ type: Number, attribute: 'phase-ms' }) phaseMs = 900;
 
   readonly #commits = new CommitsController(this);
+  readonly #presence = new PresenceController(this, this.#commits);
   readonly #playback = new PlaybackController(this);
   readonly #size = new SizeController(this);
   /** Whether the newest commit is shown once the one before it has been played. */
   #isFollowing = true;
+  /** Whether the technical details are open. The drawing then shows the roles. */
+  #isTechnical = false;
   #name: string | undefined;
   #shown: SeenCommit | undefined;
   #phases: readonly Phase[] = [];
@@ -113,7 +118,7 @@ export class RingTransaction extends BaseElement {
     const { trace } = commit;
     const { phase } = this.#playback;
     const ms = decidedMs(trace);
-    return html`<div class="layout" @keydown=${this.#onKeyDown}>
+    return html`<div class="layout ${this.#isTechnical ? 'technical' : ''}" @keydown=${this.#onKeyDown}>
       ${this.#renderStage(commit)}
       <div class="aside">
         <div class="head">
@@ -127,6 +132,14 @@ export class RingTransaction extends BaseElement {
           ${this.#phases.map((each, index) => this.#renderPhase(each, index))}
         </ol>
         ${renderItems(commit)}
+        <details part="facts" .open=${this.#isTechnical} @toggle=${this.#onToggle}>
+          <summary>Technical details</summary>
+          <ul class="legend roles">
+            <li class="manager"><b>TM</b> transaction manager</li>
+            <li class="replicated"><b>home</b> decides if votes differ</li>
+            <li><b>TP</b> participant</li>
+          </ul>
+        </details>
       </div>
       <p class="visually-hidden" role="status">
         ${this.#isFollowing ? '' : `${this.#phases[phase]?.title}: ${this.#phases[phase]?.text}`}
@@ -162,7 +175,15 @@ export class RingTransaction extends BaseElement {
     const stage = this.#stage;
     const { widthPx, heightPx } = stage;
     const { phase, progress } = this.#playback;
-    const scene = composeCommit(commit, { phases: this.#phases, phase, progress, stage });
+    const scene = composeCommit(commit, {
+      phases: this.#phases,
+      phase,
+      progress,
+      stage,
+      gone: this.#presence.goneOf(commit),
+      hasRoles: this.#isTechnical,
+    });
+    const hasGone = scene.actors.some(({ isGone }) => isGone);
     return html`<div class="stage" part="stage">
       <svg
         class="ring"
@@ -176,9 +197,9 @@ export class RingTransaction extends BaseElement {
         ${renderCommit(scene, stage)}
       </svg>
       <ul class="legend" part="legend">
-        <li class="manager"><b>TM</b> transaction manager</li>
-        <li class="replicated"><b>home</b> decides if votes differ</li>
-        <li><b>TP</b> participant</li>
+        <li class="manager sample">${PART_TEXTS.manager}</li>
+        <li class="sample">${PART_TEXTS.participant}</li>
+        ${hasGone ? html`<li class="gone sample">${PART_TEXTS.gone}</li>` : nothing}
       </ul>
       ${
         scene.missingCount > 0
@@ -269,6 +290,11 @@ export class RingTransaction extends BaseElement {
     this.#show(next);
     this.#playback.play(0, this.#phases.length - 1);
   }
+
+  readonly #onToggle = ({ target }: Event): void => {
+    this.#isTechnical = (target as HTMLDetailsElement).open;
+    this.requestUpdate();
+  };
 
   readonly #onFollow = (): void => {
     this.#isFollowing = !this.#isFollowing;

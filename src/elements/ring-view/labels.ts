@@ -33,6 +33,9 @@ export interface LabelMetrics {
   readonly linePx: number;
 }
 
+/** Up to this many peers are drawn so far apart that each has its label. */
+export const LABELLED_COUNT_MAX = 9;
+
 /** Space between two labels. */
 const GAP_PX = 3;
 /** Above √2, so that a label at 45° touches its place with a corner instead of covering it. */
@@ -88,7 +91,7 @@ export function placeLabels<T>(
     !taken.some(other => overlaps(other, box)) &&
     !obstacles.some(disc => touches(box, disc));
   for (const request of requests.toSorted((a, b) => b.priority - a.priority)) {
-    const label = request.places.map(at => place(request, { at, metrics })).find(isFree);
+    const label = request.places.map(at => placeLabel(request, { at, metrics })).find(isFree);
     if (label === undefined) continue;
     taken.push(label.box);
     placed.push(label);
@@ -96,8 +99,13 @@ export function placeLabels<T>(
   return placed;
 }
 
-function place<T>(
-  { subject, lines }: LabelRequest<T>,
+/** The distance along the circle from one dot to the next that leaves room for their labels, and a pin between them. */
+export function labelGapPx(peerCount: number, { fontPx }: { readonly fontPx: number }): number {
+  return peerCount <= LABELLED_COUNT_MAX ? 5.5 * fontPx : 0;
+}
+
+export function placeLabel<T>(
+  { subject, lines }: Pick<LabelRequest<T>, 'subject' | 'lines'>,
   { at: { angle, radius }, metrics }: { readonly at: LabelPlace; readonly metrics: LabelMetrics },
 ): PlacedLabel<T> {
   const { charPx, linePx } = metrics;

@@ -12,14 +12,14 @@ import {
 import { peerName } from '../shared/names.ts';
 import { count } from './announcer.ts';
 import { colourOf, type KeyReplica, type PeerModel, type RingModel } from './model.ts';
-import { ownColour, rolesOf } from './render-peers.ts';
+import { ownColour, rolesOf, statesOf } from './render-peers.ts';
 import { transportOf } from './transports.ts';
 
 /** Maximum number of names in a row. */
 const NAMES_MAX = 3;
 
 /**
- * Renders the name and the roles of one peer, and its technical details behind a disclosure. The rows are always the
+ * Renders the name and the state of one peer, and its roles and other technical details behind a disclosure. The rows are always the
  * same, so that the layout is stable.
  */
 export function renderDetails(peer: PeerModel, model: RingModel): TemplateResult {
@@ -30,6 +30,7 @@ export function renderDetails(peer: PeerModel, model: RingModel): TemplateResult
   const nameOf = (other: PeerRef | null): string => (other ? nameOfId(other.peer) : UNKNOWN);
   const roundTripMs = peer.link?.roundTripMs ?? null;
   const facts: readonly Fact[] = [
+    ['Roles', rolesOf(peer).join(', ') || UNKNOWN],
     ['Peer id', html`<bdi class="id">${ref.peer}</bdi>`],
     ['Position', html`${degrees(ref)}<span class="id"> ${ref.position}</span>`],
     ['Incarnation', String(ref.incarnation)],
@@ -49,20 +50,22 @@ export function renderDetails(peer: PeerModel, model: RingModel): TemplateResult
       ${peer.isSelf ? html`<span class="you">you</span>` : nothing}
       <bdi>${peer.name}</bdi>
     </p>
-    ${renderRoles(peer, snapshot.relayedLinks)}
+    ${renderState(peer, snapshot.relayedLinks)}
     <details part="facts">
       <summary>Technical details</summary>
+      <p class="chips">${peer.replicas.map(replica => renderReplica(replica))}</p>
       ${renderFacts(facts)}
     </details>
   </section>`;
 }
 
-function renderRoles(peer: PeerModel, relayedLinks = 0): TemplateResult {
+function renderState(peer: PeerModel, relayedLinks = 0): TemplateResult {
   const own = ['this tab', ...(relayedLinks > 0 ? [`relays ${count(relayedLinks, 'link')}`] : [])];
   const link = peer.link?.state === 'open' ? [`${transportOf(peer.link)} link`] : [];
-  const roles = [...(peer.isSelf ? own : link), ...rolesOf(peer)];
-  return html`<p class="roles">${(roles.length > 0 ? roles : ['another peer']).join(' · ')}</p>
-    <p class="chips">${peer.replicas.map(replica => renderReplica(replica))}</p>`;
+  const replicaCount = peer.replicas.length;
+  const held = replicaCount > 0 ? [`holds ${count(replicaCount, 'replica')} of the key`] : [];
+  const words = [...(peer.isSelf ? own : link), ...statesOf(peer), ...held];
+  return html`<p class="roles">${words.join(' · ') || 'another peer'}</p>`;
 }
 
 function renderReplica(replica: KeyReplica): TemplateResult {

@@ -31,16 +31,16 @@ export function renderLegend(model: RingModel, scene: Scene): TemplateResult {
     ]),
     [
       scene.range !== null,
-      snapshot.placement === 'compact' ? 'your range of the ring' : 'your key range',
+      snapshot.placement === 'compact' ? 'your part of the ring' : 'your part of the keys',
       svg`<path class="range" d="M2 6H24"></path>`,
     ],
-    [hasSucc, 'successor', line('pointer succ', ARROW)],
+    [hasSucc, 'next peer', line('pointer succ', ARROW)],
     [
       scene.pointers.some(({ kind }) => kind === 'pred'),
-      'predecessor',
+      'previous peer',
       line('pointer pred', ARROW),
     ],
-    [others.some(peer => peer.isFinger), 'finger (shortcut)', line('chord finger', ARROW)],
+    [others.some(peer => peer.isFinger), 'shortcut', line('chord finger', ARROW)],
     ...Object.entries(LINK_TEXTS).map(([transport, text]): LegendEntry => [
       others.some(({ link }) => link?.state === 'open' && transportOf(link) === transport),
       text,

@@ -143,6 +143,7 @@ function renderLabel(
 function describePeer(peer: PeerModel): string {
   return [
     peer.isSelf ? `You, peer ${peer.name}` : `Peer ${peer.name}`,
+    ...statesOf(peer),
     ...rolesOf(peer),
     ...(peer.link?.state === 'open' ? [`${transportOf(peer.link)} link`] : []),
     ...(peer.items === null ? [] : [count(peer.items, 'item')]),
@@ -150,8 +151,18 @@ function describePeer(peer: PeerModel): string {
   ].join(', ');
 }
 
-/** What a peer keeps, and its relations to this one. */
+/** The place of a peer in the protocols. */
 export function rolesOf(peer: PeerModel): string[] {
+  return [
+    ...(peer.isSucc ? ['your successor'] : []),
+    ...(peer.isPred ? ['your predecessor'] : []),
+    ...(peer.isFinger ? ['finger'] : []),
+    ...(peer.isBranch ? ['on a branch'] : []),
+  ];
+}
+
+/** What a peer keeps and how it is doing, in plain words. */
+export function statesOf(peer: PeerModel): string[] {
   return [
     ...(peer.isAdopted
       ? [isVaultPeer(peer.ref.peer) ? 'stored on the server' : 'from a closed tab']
@@ -159,10 +170,6 @@ export function rolesOf(peer: PeerModel): string[] {
     ...(peer.runBy ? [`run by ${peer.runBy}`] : []),
     ...(peer.isRunner ? ['runs the vault'] : []),
     ...(peer.keeps ? [KEPT_TEXTS[peer.keeps]] : []),
-    ...(peer.isSucc ? ['your successor'] : []),
-    ...(peer.isPred ? ['your predecessor'] : []),
-    ...(peer.isFinger ? ['finger'] : []),
-    ...(peer.isBranch ? ['on a branch'] : []),
     ...(peer.isSuspected ? ['suspected'] : []),
     ...(peer.isCleared ? ['responding again'] : []),
     ...(peer.isPassive ? ['lost, still contacted'] : []),

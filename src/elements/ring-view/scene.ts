@@ -13,11 +13,12 @@ import {
   TURN,
   type Point,
 } from './circle.ts';
-import { boxAround, placeLabels, type Disc, type LabelPlace, type PlacedLabel } from './labels.ts';
+import { boxAround, labelGapPx, LABELLED_COUNT_MAX, placeLabel, placeLabels, touches, type Box, type Disc, type LabelMetrics, type LabelPlace, type PlacedLabel } from './labels.ts';
 import type { KeyReplica, PeerModel, RingModel } from './model.ts';
+import { pinAt, placePins, type PinObstacles, type PinWish } from './pins.ts';
 import { spread, warp } from './spread.ts';
 import type { Place } from './motion-controller.ts';
-import type { Stage } from './stage.ts';
+import { orbitOf, type Stage } from './stage.ts';
 import { placeTransportTags, type TransportTag } from './transports.ts';
 
 export interface PeerShape {
@@ -87,6 +88,10 @@ export interface SceneOptions {
 const SELF_SCALE = 1.35;
 /** Possible distances of a label from its dot, along the circle. */
 const LABEL_ASIDE_PX = [0, 14, -14, 26, -26];
+/** Radius of the discs in a trail. */
+const TRAIL_PX = 2;
+/** Width of the replicas' segments around the dot of an owner. */
+const HELD_PX = 5.25;
 /** Distance of the discs in a trail: less than the height of a label, so that none fits between two discs. */
 const TRAIL_STEP_PX = 8;
 /** Minimum length of an arc with an arrow head. */
@@ -97,14 +102,14 @@ function dotRadius(peer: PeerModel, stage: Stage): number {
 }
 
 /**
- * The target places of the peers: at their positions, moved apart as far as their dots require; those on a branch
+ * The target places of the peers: at their positions, moved apart as far as their dots and labels require; those on a branch
  * outside the circle, lost ones inside.
  */
 export function targetPlaces({ peers }: RingModel, stage: Stage): Map<PeerId, Place> {
   const radii = peers.map(peer => dotRadius(peer, stage));
   const gaps = radii.map((radius, index) => {
     const next = radii[(index + 1) % radii.length] ?? radius;
-    return (radius + next + 2) / stage.radiusPx;
+    return Math.max(radius + next + 2, labelGapPx(peers.length, stage)) / stage.radiusPx;
   });
   const angles = spread(
     peers.map(peer => angleOf(peer.ref.position)),
@@ -148,9 +153,15 @@ export function composeScene(model: RingModel, options: SceneOptions): Scene {
   );
   const byId = new Map(peers.map(shape => [shape.peer.ref.peer, shape]));
   const isCompact = model.snapshot.placement === 'compact';
-  const pins = isCompact ? pinsBesideOwners(model, { byId, stage }) : undefined;
-  const replicas = model.replicas.map(replica =>
-    replicaShape(replica, pins?.get(replica), { toShown, byId, stage }),
+  const wishes = model.replicas.map((replica): PinWish => {
+    const owner = replica.owner && byId.get(replica.owner.peer);
+    // In compact placement a replica's position says nothing about its owner.
+    const beside = isCompact && owner ? owner.angle - PIN_ASIDE_PX / orbitOf(stage) : undefined;
+    return { angle: beside ?? toShown(angleOf(replica.position)), ownerAngle: owner?.angle };
+  });
+  const pinAngles = placePins(wishes, { stage, ...pinObstacles(peers, stage) });
+  const replicas = model.replicas.map((replica, index) =>
+    replicaShape(replica, pinAngles[index] ?? 0, { isCompact, byId, stage }),
   );
   const links = chords(model, byId);
   return {
@@ -280,47 +291,41 @@ function range({ self, snapshot }: RingModel, { byId, stage }: Setting): string 
   return arcPath(end.angle - span, span, stage.radiusPx);
 }
 
-function orbitOf(stage: Stage): number {
-  return stage.radiusPx + stage.dotPx + stage.orbitPx;
+/** What pins keep clear of: the dots, and in a small ring the place that each label can always take. */
+function pinObstacles(peers: readonly PeerShape[], stage: Stage): PinObstacles {
+  const isSmallRing = peers.length <= LABELLED_COUNT_MAX;
+  const boxes = isSmallRing ? peers.map(shape => outerLabel(shape, stage).box) : [];
+  return { dots: peers.map(discOf), boxes };
 }
 
-/**
- * The angles of the pins in compact placement, where a replica's position says nothing about its owner. Each pin stands
- * before its owner, and before other pins that are in its way.
- */
-function pinsBesideOwners(
-  { replicas }: RingModel,
-  { byId, stage }: Setting,
-): Map<KeyReplica, number> {
-  const orbit = orbitOf(stage);
-  const step = (2 * stage.pinPx + 2) / orbit;
-  const owned = replicas.flatMap(replica => {
-    const owner = replica.owner && byId.get(replica.owner.peer);
-    return owner ? [{ replica, first: owner.angle - PIN_ASIDE_PX / orbit }] : [];
-  });
-  const angles = new Map<KeyReplica, number>();
-  const isTaken = (angle: number): boolean =>
-    [...angles.values()].some(other => normalise(other - angle + 0.9 * step) < 1.8 * step);
-  for (const { replica, first } of owned.reverse().sort((a, b) => b.first - a.first)) {
-    let angle = first;
-    for (let i = 0; i < 2 * replicas.length && isTaken(angle); i++) angle -= step;
-    angles.set(replica, angle);
+/** A dot with the segments of its replicas. */
+function discOf({ peer, centre, radius }: PeerShape): Disc {
+  return { centre, radius: radius + (peer.replicas.length > 0 ? HELD_PX : 0) };
+}
+
+/** The nearest place of a peer's label that is clear of its dot, and outside the lines of all replicas. */
+function outerLabel(shape: PeerShape, stage: Stage): { readonly at: LabelPlace; readonly box: Box } {
+  const request = { subject: shape.peer, lines: linesOf(shape.peer) };
+  const lines = { centre: { x: 0, y: 0 }, radius: orbitOf(stage) + TRAIL_PX };
+
+  // A box has corners, so it can reach into a circle that its inner edge is clear of.
+  for (let radius = lines.radius + 3; ; radius++) {
+    const at = { angle: shape.angle, radius };
+    const { box } = placeLabel(request, { at, metrics: metricsOf(stage) });
+    if (!touches(box, lines) && !touches(box, discOf(shape))) return { at, box };
   }
-  return angles;
 }
 
-/** `beside`: the angle of the pin, if it is not at the replica's position. */
 function replicaShape(
   replica: KeyReplica,
-  beside: number | undefined,
-  { toShown, byId, stage }: Setting & { readonly toShown: (angle: number) => number },
+  angle: number,
+  { isCompact, byId, stage }: Setting & { readonly isCompact: boolean },
 ): ReplicaShape {
-  const angle = beside ?? toShown(angleOf(replica.position));
   const orbit = orbitOf(stage);
   const owner = replica.owner && byId.get(replica.owner.peer);
-  const from = pointAt(angle, beside === undefined ? stage.radiusPx - 4 : orbit);
+  const from = pointAt(angle, isCompact && owner ? orbit : stage.radiusPx - 4);
   const stem = { from, to: pointAt(angle, orbit) };
-  const shape = { replica, angle, pin: pointAt(angle, orbit + stage.pinPx - 2), stem };
+  const shape = { replica, angle, pin: pinAt(angle, stage), stem };
   if (!owner) return { ...shape, lead: null, span: 0 };
   // Along the orbit to the owner, then down to its dot.
   const span = normalise(owner.angle - angle);
@@ -347,16 +352,17 @@ function clearance(peer: PeerModel, active: PeerId | undefined): number {
 }
 
 /**
- * Possible places of a label: beside the dot, or outside the lines to replicas; important labels may be shifted
- * sideways.
+ * Possible places of a label: beside the dot, or outside the lines to replicas; important labels, and all of a
+ * small ring, may be shifted sideways.
  */
 function labelPlaces(
-  { peer, angle, outPx, radius }: PeerShape,
-  { stage, active, orbit }: Omit<SceneOptions, 'places'> & { readonly orbit: number },
+  shape: PeerShape,
+  { stage, active, isSmallRing }: Omit<SceneOptions, 'places'> & { readonly isSmallRing: boolean },
 ): LabelPlace[] {
+  const { peer, angle, outPx, radius } = shape;
   const beside = stage.radiusPx + outPx + radius + clearance(peer, active);
-  const radii = outPx === 0 ? [beside, orbit + 5] : [beside];
-  const asidePx = priority(peer, active) >= 2 ? LABEL_ASIDE_PX : [0];
+  const radii = outPx === 0 ? [beside, outerLabel(shape, stage).at.radius] : [beside];
+  const asidePx = isSmallRing || priority(peer, active) >= 2 ? LABEL_ASIDE_PX : [0];
   return asidePx.flatMap(aside =>
     radii.map(each => ({ angle: angle + aside / stage.radiusPx, radius: each })),
   );
@@ -367,8 +373,16 @@ function trail({ angle, span }: ReplicaShape, orbit: number): Disc[] {
   const steps = Math.ceil((span * orbit) / TRAIL_STEP_PX);
   return Array.from({ length: steps }, (_, i) => ({
     centre: pointAt(angle + (span * (i + 1)) / steps, orbit),
-    radius: 2,
+    radius: TRAIL_PX,
   }));
+}
+
+function linesOf(peer: PeerModel): string[] {
+  return peer.isSelf ? ['you'] : nameLines(peer.name);
+}
+
+function metricsOf({ fontPx }: Stage): LabelMetrics {
+  return { charPx: fontPx * 0.62, linePx: fontPx * 1.25 };
 }
 
 function labels(
@@ -376,21 +390,21 @@ function labels(
   replicas: readonly ReplicaShape[],
   { stage, active }: SceneOptions,
 ): PlacedLabel<PeerModel>[] {
-  const { widthPx, heightPx, fontPx } = stage;
+  const { widthPx, heightPx } = stage;
   const orbit = orbitOf(stage);
   const obstacles: Disc[] = [
-    ...peers,
+    ...peers.map(discOf),
     ...replicas.map(({ pin }) => ({ centre: pin, radius: stage.pinPx })),
     ...replicas.flatMap(replica => trail(replica, orbit)),
   ];
   const requests = peers.map(shape => ({
     subject: shape.peer,
-    lines: shape.peer.isSelf ? ['you'] : nameLines(shape.peer.name),
-    places: labelPlaces(shape, { stage, active, orbit }),
+    lines: linesOf(shape.peer),
+    places: labelPlaces(shape, { stage, active, isSmallRing: peers.length <= LABELLED_COUNT_MAX }),
     priority: priority(shape.peer, active),
   }));
   return placeLabels(requests, obstacles, {
-    metrics: { charPx: fontPx * 0.62, linePx: fontPx * 1.25 },
+    metrics: metricsOf(stage),
     bounds: boxAround({ x: 0, y: 0 }, widthPx, heightPx),
   });
 }

@@ -59,3 +59,8 @@ export function stageFor(options: StageOptions): Stage {
     strandPx: radiusPx * STRAND_PART,
   };
 }
+
+/** The radius on which the lines from replicas to their owners run. */
+export function orbitOf(stage: Stage): number {
+  return stage.radiusPx + stage.dotPx + stage.orbitPx;
+}

@@ -32,6 +32,8 @@ const CHAR_PX = 6.8;
 const HEIGHT_PX = 13;
 /** Radius of the text in the centre of the ring. */
 const CENTRE_PX = 40;
+/** Distance of the label "0" from the dots, at the top of the ring. */
+const ZERO_PX = 24;
 
 /** Places a tag on each open link that has room for one; the line's style shows the transport in any case. */
 export function placeTransportTags(
@@ -40,7 +42,8 @@ export function placeTransportTags(
   { stage, active }: { readonly stage: Stage; readonly active: PeerId | undefined },
 ): TransportTag[] {
   const middle = { centre: { x: 0, y: 0 }, radius: Math.min(CENTRE_PX, stage.radiusPx / 3) };
-  const obstacles = [...dots, middle];
+  const zero = { centre: { x: 0, y: stage.dotPx - stage.radiusPx + ZERO_PX }, radius: 9 };
+  const obstacles = [...dots, middle, zero];
   const taken: Box[] = [];
   const isActive = ({ to }: Line): number => Number(to.ref.peer === active);
   return lines

@@ -1,3 +1,9 @@
+/** In spread placement each tab holds replicas, and it is not known which of the missing ones share a browser. */
+export const SPREAD_TEXTS = {
+  'missing.uncounted': 'Waiting for one or more other browsers to open this page.',
+  'missing.unnamedTab': 'Unnamed tab ({name})',
+} as const;
+
 /** The English texts of `<ring-status>`, and of the message of `<tab-ring>`. */
 export const STATUS_TEXTS = {
   'status.idle': 'Not connected',
@@ -50,6 +56,7 @@ export const STATUS_TEXTS = {
   'missing.who': 'Details',
   /** `name` is English, such as "Teal Otter". `{id}` has the first characters of the peer's id. */
   'missing.unnamed': 'Unnamed browser ({name})',
+  ...SPREAD_TEXTS,
   'missing.since': 'missing since {time}',
   'missing.unknownTime': 'an unknown time',
   'missing.brief':

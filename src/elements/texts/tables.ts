@@ -2,16 +2,17 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import type { englishTexts } from './english.ts';
 import type { historyTexts } from './history.ts';
 import type { LOGOUT_TEXTS } from './logout.ts';
+import type { SPREAD_TEXTS } from './status.ts';
 import type { viewTexts } from './view.ts';
 
-type OptionalKey = keyof typeof historyTexts | keyof typeof LOGOUT_TEXTS | keyof typeof viewTexts;
+type OptionalKey = keyof typeof historyTexts | keyof typeof LOGOUT_TEXTS | keyof typeof SPREAD_TEXTS | keyof typeof viewTexts;
 
 /** Plain text with placeholders such as `{name}`. A text with `{count}` may have a form for each plural category. */
 export type ElementText =
   | string
   | ({ readonly other: string } & { readonly [Form in Intl.LDMLPluralRule]?: string });
 
-/** All texts of the elements for end users, in one language. Those of `<ring-history>`, of `<tab-view>` and of a logout are optional. */
+/** All texts of the elements for end users, in one language. Those of `<ring-history>`, of `<tab-view>`, of a logout and of spread placement are optional. */
 export type Texts = {
   readonly [Key in Exclude<keyof typeof englishTexts, OptionalKey>]: ElementText;
 } & {

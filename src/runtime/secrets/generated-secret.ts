@@ -36,8 +36,8 @@ export function parseSecret(network: string, secret: string | Uint8Array): Gener
   const expected = withChecksum(secret.slice(0, -CHECKSUM_DIGITS), isChanged ? network : '');
   if (bits && secret === expected) return { bits: hexToBytes(bits), name };
   const other = isChanged ? ', or belongs to a network of another name' : '';
-  const text = `the secret is cut short or altered${other}: ask for the whole link again`;
-  throw new TabringError('secret-damaged', text);
+  // The elements show this message below their own advice, so it gives only the cause.
+  throw new TabringError('secret-damaged', `the secret is cut short or altered${other}`);
 }
 
 function withChecksum(text: string, network: string): string {

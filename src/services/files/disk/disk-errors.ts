@@ -1,9 +1,10 @@
 import { FilesError } from '../errors.ts';
 
-export function noSpace(neededBytes: number, availableBytes: number): FilesError {
+/** `cause` says why the disk has so little. */
+export function noSpace(neededBytes: number, availableBytes: number, cause?: string): FilesError {
   const available = Math.max(0, Math.floor(availableBytes));
   const text = `the disk needs room for ${neededBytes} more bytes, but has ${available}`;
-  return new FilesError('no-space', text);
+  return new FilesError('no-space', cause ? `${text}: ${cause}` : text);
 }
 
 export function notFound(id: string): FilesError {

@@ -2,6 +2,9 @@
 const RESERVE_BYTES_MIN = 256e6;
 const RESERVE_BYTES_MAX = 2e9;
 
+/** Explains a refusal to a user whose browser reports free space. */
+export const RESERVE_TEXT = `files leave a reserve of the browser's quota to the network's other data, usually at least ${RESERVE_BYTES_MIN / 1e6} MB`;
+
 /** A private window keeps its files in RAM, and a probe allocates it. So the first bytes need a smaller reserve. */
 const FIRST_BYTES = 16e6;
 const FIRST_RESERVE_BYTES = 32e6;

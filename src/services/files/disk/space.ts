@@ -4,7 +4,7 @@ import { isNamed, noSpace } from './disk-errors.ts';
 import type { DiskUsage } from './disk.ts';
 import { evictionOrder } from './file-state.ts';
 import type { Lifetime } from './lifetime.ts';
-import { Quota } from './quota.ts';
+import { Quota, RESERVE_TEXT } from './quota.ts';
 import type { WebLocks } from './web-locks.ts';
 
 /** A probe needs one blob for each power of two from 4 MiB on. These measure up to 4 TiB. */
@@ -64,9 +64,9 @@ export class Space {
       if (freeBytes < bytes && (await this.sweep())) freeBytes = await this.#quota.freeBytes(bytes);
       // A file that cannot fit must not empty the cache.
       const atMostBytes = freeBytes + catalog.bytes.cache;
-      if (atMostBytes < bytes) throw noSpace(bytes, atMostBytes);
+      if (atMostBytes < bytes) throw noSpace(bytes, atMostBytes, RESERVE_TEXT);
       freeBytes += await this.#evict(bytes - freeBytes);
-      if (freeBytes < bytes) throw noSpace(bytes, freeBytes);
+      if (freeBytes < bytes) throw noSpace(bytes, freeBytes, RESERVE_TEXT);
       await take?.();
     } finally {
       release();

@@ -4,6 +4,7 @@ import type { Locator, Page } from 'playwright-core';
 import { encode } from 'uqr';
 import { adviceFor, invitationLink } from '../../../../demo/frame/invitation-advice.ts';
 import { PAGES } from '../../../../demo/frame/pages.ts';
+import { blocksOf } from '../../../project/documentation/pages.ts';
 import { assertAccessible, LAPTOP } from '../accessible.ts';
 import { Lab, type Tab, type TabBrowser } from '../harness.ts';
 
@@ -20,14 +21,19 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
     await open();
     await page.bringToFront();
     await page.locator('ring-view .count').waitFor();
-    for (const part of ['pre', 'ring-view svg.ring']) await assertOnFirstScreen(page.locator(part));
+    for (const part of ['#second-setup', '#seats', 'pre', 'ring-view svg.ring']) await assertOnFirstScreen(page.locator(part));
     await page.getByRole('button', { name: 'Store', exact: true }).click();
     await page.getByText('Stored “greeting”.').waitFor();
-    await runSnippet(page);
+    assert.equal(`${await page.locator('pre').textContent()}\n`, blocksOf('README.md')[0]);
+    await page.getByRole('button', { name: 'Seat 7, free' }).click();
+    await page.getByRole('button', { name: 'Seat 7, booked' }).waitFor();
     await page.locator('ring-store [part=key]', { hasText: 'hello' }).click();
-    for (const name of ['Technical details', 'Event log']) await page.getByText(name).click();
+    await page.locator('ring-view').getByText('Technical details').click();
+    await page.getByText('Event log').click();
     await assertAccessible(page, 'two tabs');
     await checkInvitation(page);
+    await page.locator('#second-setup a').click();
+    await page.getByRole('button', { name: 'New shared board' }).waitFor();
   },
 
   /** Without a signaling server. `rooms.test.ts` has guests in other browsers. */
@@ -122,19 +128,6 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
 
 /** The tests of these pages call `assertAccessible` themselves, in states that take long to reach. */
 const CHECKED_ELSEWHERE = new Set(['Shop', 'Meters', 'Video', 'Drive', 'Control room']);
-
-/** Runs the code on the first screen, on the network of the page. */
-async function runSnippet(page: Page): Promise<void> {
-  const lines = ((await page.locator('pre').textContent()) ?? '').split('\n');
-  assert.equal(lines.length, 5);
-  assert.equal(lines[0], "import { Tabring } from 'tabring';");
-  const value = await page.evaluate(`(async () => {
-    const Tabring = document.querySelector('tab-ring').ring.constructor;
-    ${lines.slice(1, -1).join('\n')}
-    return ${lines.at(-1)}
-  })()`);
-  assert.equal(value, 'hello');
-}
 
 async function checkInvitation(page: Page): Promise<void> {
   await page.getByRole('button', { name: 'Invite another device' }).press('Enter');

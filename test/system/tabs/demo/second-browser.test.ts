@@ -41,9 +41,13 @@ describe('a visitor whose second browser has closed last', () => {
         await first.getByLabel('Value', { exact: true }).fill('kept overnight');
         await first.getByRole('button', { name: 'Store', exact: true }).click();
         await first.getByText('Stored “greeting”.').waitFor();
+        await first.getByRole('button', { name: 'Seat 7, free' }).click();
+        await first.getByText('Seat 7 is yours').waitFor();
       });
       await page.locator('ring-store [part=key]', { hasText: 'kept overnight' }).waitFor();
       await page.getByText('These are the last known values.').waitFor();
+      await page.getByRole('button', { name: 'Seat 7, booked' }).waitFor();
+      await page.getByText('These are the last known bookings.').waitFor();
       assert.equal(await page.getByText('Start afresh').count(), 0);
     }),
   );

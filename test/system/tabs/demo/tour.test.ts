@@ -1,12 +1,18 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { Page } from 'playwright-core';
-import { withBrowser, type Tab } from '../harness.ts';
+import type { Locator, Page } from 'playwright-core';
+import { withBuilt } from '../../../../bench/lab.ts';
+import { button } from '../controls.ts';
+import { withBrowser, type Tab, type TabBrowser } from '../harness.ts';
+import { untilShown } from '../rings.ts';
+import { BUSY_LINKS } from './demo-links.ts';
 
 /** What a phone's browser leaves for the page. */
 const PHONE = { width: 390, height: 664 };
 
 const TIMEOUT_MS = 90_000;
+const RACE_COUNT = 50;
+const SEAT_COUNT = 20;
 
 declare const narrated: string[];
 
@@ -51,34 +57,77 @@ async function assertOnFirstScreen(page: Page, selector: string): Promise<void> 
   );
 }
 
-describe('the three buttons of the first page', () => {
-  it('add peers, commit among them and repair a crash, by keyboard on a phone; a reload blocks no data', () =>
-    withBrowser({}, async browser => {
-      const tab = await browser.openTab('/index.html?network=tour');
-      const { page } = tab;
-      page.setDefaultTimeout(TIMEOUT_MS);
-      await page.setViewportSize(PHONE);
-      await page.emulateMedia({ reducedMotion: 'reduce' }); // Animations cost processor time.
-      await tab.evaluate(recordNarration);
-      await untilNarrated(tab, 'This tab is the peer');
-      const title = await page.title();
+/** The labels of the booked seats, once there are so many. */
+async function bookedSeats({ page }: Tab, count: number): Promise<string[]> {
+  await page.waitForFunction(
+    wanted => document.querySelectorAll('#seats .booked').length === wanted,
+    count,
+  );
+  return page.locator('#seats .booked').evaluateAll(seats => seats.map(seat => seat.ariaLabel!));
+}
 
-      await page.locator('header nav a').last().focus();
+/** Starts a race among four peers by `press`. Resolves to the label that its seat must get, and the winner's name. */
+async function race({ page }: Tab, press: () => Promise<void>): Promise<[string, string]> {
+  await press();
+  await page.locator('#tour-write[aria-disabled=false]').waitFor();
+
+  const line = await page.evaluate(() => narrated.slice(narrated.lastIndexOf('Committing…'))[1]);
+  const [, name, seat] =
+    /^(\w+ \w+) got seat (\d+), and 3 other peers were refused\. The booking committed on/.exec(line!) ?? [];
+  assert.ok(name, line);
+  return [`Seat ${seat}, booked by ${name}`, name];
+}
+
+async function openFirstPage(browser: TabBrowser, query = ''): Promise<Tab> {
+  const tab = await browser.openTab(`/index.html?network=tour${query}`);
+  tab.page.setDefaultTimeout(TIMEOUT_MS);
+  await tab.page.emulateMedia({ reducedMotion: 'reduce' }); // Animations cost processor time.
+  await tab.evaluate(recordNarration);
+  await tab.page.locator('#tour-write[aria-disabled=false]').waitFor();
+  return tab;
+}
+
+describe('the theatre of the first page', () => {
+  it('books a seat, races for one and repairs a crash, by keyboard on a phone; a reload blocks no data', () =>
+    withBrowser({}, async browser => {
+      const tab = await openFirstPage(browser);
+      const { page } = tab;
+      await page.setViewportSize(PHONE);
+      const title = await page.title();
+      const ownName = title.split(' · ')[0];
+
+      await page.locator('#second-setup a').focus();
+      for (const key of ['Tab', 'ArrowRight', 'ArrowDown', 'Enter']) await page.keyboard.press(key);
+      const own = `Seat 12, booked by ${ownName}`;
+      assert.deepEqual(await bookedSeats(tab, 1), [own]);
+      await page.getByText('Seat 12 is yours').waitFor();
+      await page.keyboard.press('Enter');
+      await page.getByText('Refused: seat 12 is taken.').waitFor();
+
+      await page.keyboard.press('Tab');
       await pressNext(page);
       await untilNarrated(tab, 'run in this tab, and share the replicas');
-      for (const part of ['.tour', 'ring-view svg.ring']) await assertOnFirstScreen(page, part);
+      for (const part of ['#seats', '.tour', '#narration']) await assertOnFirstScreen(page, part);
 
-      await pressNext(page);
+      const [won, winner] = await race(tab, () => pressNext(page));
       await untilNarrated(tab, 'committed on 4 peers');
-      await page.locator('ring-transaction [part=peer]').nth(3).waitFor();
-      const written = await tab.evaluate(() =>
-        document.querySelector('tab-ring')!.ring!.get('greeting'),
-      );
-      assert.match(written as string, /^hello at/);
+      const booked = await bookedSeats(tab, 2);
+      assert.deepEqual(booked.toSorted(), [own, won].toSorted());
+
+      // The picture has the winner's own commit.
+      const commit = page.locator('ring-transaction');
+      await commit.locator('[part=peer]').nth(3).waitFor();
+      const writer = await commit.locator('.label.self tspan').allTextContents();
+      assert.ok(writer.join(' ').startsWith(winner === ownName ? 'you' : winner), String(writer));
+      await commit.locator('.items').getByText(won.split(',')[0]!).waitFor();
+      assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), PHONE.width);
 
       await pressNext(page);
-      await untilNarrated(tab, 'Repaired: “greeting” has all 4 replicas, on 3 peers');
+      await page.locator('ring-view').waitFor();
+      await untilNarrated(tab, 'Repaired: all data has its 4 replicas again, on 3 peers');
       assert.equal(await page.locator('iframe').count(), 2);
+      await button(page, 'Show commits').press('Enter');
+      await commit.locator('.actor.gone').waitFor();
 
       // The reload ends all three peers. Among many keys, some had their majority on the added ones.
       await tab.evaluate(countEndedFrames);
@@ -86,17 +135,68 @@ describe('the three buttons of the first page', () => {
       await page.locator('#tour-write[aria-disabled=false]').waitFor();
       const ended = await tab.evaluate(() => sessionStorage.getItem('ended frames'));
       assert.equal(ended, '2', 'the added peers end before the browser destroys any frame');
-      const read = await tab.evaluate(() =>
+      await tab.evaluate(() =>
         document.querySelector('tab-ring')!.ring!.transaction(
           transaction => {
             for (let i = 0; i < 16; i++) transaction.put(`key ${i}`, i);
-            return transaction.get('greeting');
           },
           { timeoutMs: 60_000 },
         ),
       );
-      assert.equal(read, written);
+      assert.deepEqual(await bookedSeats(tab, 2), booked);
       assert.equal(await page.title(), title, 'the tab runs its own peer again');
+    }));
+
+  // A bundler divides the code of one page in another way than that of all pages.
+  it('gives the seat to exactly one of four peers in each of 50 races, in a build of that page alone', () =>
+    withBuilt(['index.html'], folder =>
+      withBrowser({ folder }, async browser => {
+        const tab = await openFirstPage(browser, `&${BUSY_LINKS}`);
+        await button(tab.page, 'Add 3 peers').click();
+        await untilNarrated(tab, 'run in this tab, and share the replicas');
+
+        let expected: string[] = [];
+        for (let i = 0; i < RACE_COUNT; i++) {
+          const [won] = await race(tab, () => tab.page.locator('#tour-write').press('Enter'));
+          expected.push(won);
+          const booked = await bookedSeats(tab, expected.length);
+          assert.deepEqual(booked.toSorted(), expected.toSorted());
+          if (expected.length < SEAT_COUNT) continue;
+
+          await tab.page.locator('#tour-write').press('Enter');
+          await tab.page.getByText('All seats are taken').waitFor();
+          await button(tab.page, 'Free all seats').click();
+          expected = await bookedSeats(tab, 0);
+        }
+      }),
+    ));
+
+  it('shows a booking in every tab, and the ring in place of a commit when a tab closes', () =>
+    withBrowser({}, async browser => {
+      const first = await openFirstPage(browser, `&${BUSY_LINKS}`);
+      const second = await openFirstPage(browser, `&${BUSY_LINKS}`);
+      await untilShown(first, 2);
+
+      const seat = ({ page }: Tab): Locator => page.getByRole('button', { name: /^Seat 7,/ });
+      await seat(second).click();
+      const booked = await bookedSeats(first, 1);
+      const colourOf = (part: Locator, property: string): Promise<string> =>
+        part.evaluate((element, name) => getComputedStyle(element).getPropertyValue(name), property);
+      assert.equal(
+        await colourOf(seat(first), 'background-color'),
+        await colourOf(second.page.locator('#own-name'), 'color'),
+      );
+
+      await button(first.page, 'Race for a seat').click();
+      await untilNarrated(first, 'and 1 other peer was refused');
+      await first.page.locator('ring-transaction .outcome').waitFor();
+      assert.ok((await bookedSeats(second, 2)).includes(booked[0]!));
+
+      await second.close();
+      await first.page.locator('ring-view').getByText('Only this tab so far').first().waitFor();
+      await untilNarrated(first, 'Repaired');
+      await seat(first).click();
+      await first.page.getByText('Refused: seat 7 is taken.').waitFor();
     }));
 });
 
@@ -114,7 +214,7 @@ describe('the three buttons of the bank', () => {
       await page.locator('#tour-write').click();
       await untilNarrated(tab, 'A transfer of 10 from Hana to Ada committed on 4 peers');
       await page.locator('#tour-crash').click();
-      await untilNarrated(tab, 'Repaired: “account/Ada” has all 4 replicas, on 3 peers');
+      await untilNarrated(tab, 'Repaired: all data has its 4 replicas again, on 3 peers');
 
       const balances = await tab.evaluate(() =>
         document

@@ -1,0 +1,104 @@
+import type { CommitTrace, Tabring } from 'tabring';
+import { collection } from 'tabring/collections';
+import { peerName } from 'tabring/elements';
+import { find } from '../frame/find.ts';
+import { counted, inWords } from '../frame/words.ts';
+import type { AddedPeer } from '../tour/added-peer.ts';
+import type { Written } from '../tour/tour.ts';
+import { BoxOffice } from './box-office.ts';
+import { SeatMap } from './seat-map.ts';
+
+/** The seats of the first page: shows them, books them, and starts races. */
+export class Theatre {
+  readonly #map = new SeatMap(find('#seats', HTMLElement), seat => void this.#book(seat));
+  readonly #onCommit: (commit: CommitTrace) => void;
+  #office: BoxOffice | undefined;
+  /** Whether the seats shown are this browser's copy, which no majority has confirmed yet. */
+  #isLocal = false;
+  #stopObserving: (() => void) | undefined;
+
+  /** `onCommit` gets the commit of each booking of this tab, and that of the winner of each race that it starts. */
+  constructor(onCommit: (commit: CommitTrace) => void) {
+    this.#onCommit = onCommit;
+    find('#free-seats', HTMLButtonElement).addEventListener('click', () => void this.#freeAll());
+  }
+
+  /** Shows the seats of this ring, in place of those of an earlier one. */
+  open(ring: Tabring): void {
+    this.#stopObserving?.();
+    this.#office = new BoxOffice(ring, collection, sayError);
+    this.#stopObserving = this.#office.seats.where({}).observe(
+      (seats, { isLocal }) => {
+        this.#map.show(seats);
+        this.#isLocal = isLocal;
+        this.#showAge(ring);
+      },
+      { localFirst: true },
+    );
+    ring.on('ringchange', () => this.#showAge(ring));
+  }
+
+  /** Lets a peer of this tab take part in races. */
+  async admit(peer: AddedPeer): Promise<void> {
+    const collections = await peer.loadCollections();
+    new BoxOffice(peer.ring, collections.collection, sayError);
+  }
+
+  /** Has all peers try one free seat. Rejects if none gets it. */
+  async race(): Promise<Written> {
+    const { freeSeats } = this.#map;
+    const seat = freeSeats[Math.floor(Math.random() * freeSeats.length)];
+    if (seat === undefined) throw new Error('All seats are taken. Press “Free all seats” first.');
+
+    const { winners, refusedCount, unanswered } = await this.#opened.race(seat);
+    const silent = unanswered > 0 ? ` ${counted(unanswered, 'peer')} did not answer.` : '';
+    const [winner] = winners;
+    if (!winner) throw new Error(`Seat ${seat} was taken already.${silent}`);
+
+    if (winner.commit) this.#onCommit(winner.commit);
+    // All winners are named, so that the page could not hide a second one.
+    const names = winners.map(({ peer }) => peerName(peer)).join(' and ');
+    const others = refusedCount === 1 ? '1 other peer was' : `${refusedCount} other peers were`;
+    const rivals = refusedCount > 0 ? `, and ${others} refused` : '';
+    const subject = `${names} got seat ${seat}${rivals}.${silent} The booking`;
+    return { subject, commit: winner.commit };
+  }
+
+  get #opened(): BoxOffice {
+    if (!this.#office) throw new Error('This tab has not joined yet.');
+    return this.#office;
+  }
+
+  /** Every visit begins with the last known seats. That is worth a word only while the page waits for others. */
+  #showAge(ring: Tabring): void {
+    find('#seats-outdated', HTMLElement).hidden = !this.#isLocal || !ring.missing;
+  }
+
+  async #book(seat: number): Promise<void> {
+    say(`Booking seat ${seat}…`);
+    try {
+      const booking = await this.#opened.book(seat);
+      if (booking?.commit) this.#onCommit(booking.commit);
+      say(booking ? `Seat ${seat} is yours, in every tab.` : `Refused: seat ${seat} is taken.`);
+    } catch (error) {
+      sayError(error);
+    }
+  }
+
+  async #freeAll(): Promise<void> {
+    try {
+      await this.#opened.seats.where({}).delete();
+      say('All seats are free.');
+    } catch (error) {
+      sayError(error);
+    }
+  }
+}
+
+function say(text: string): void {
+  find('#seats-status', HTMLElement).textContent = text;
+}
+
+function sayError(error: unknown): void {
+  say(inWords(error));
+}
