@@ -8,7 +8,10 @@ export function isInternalKey(key: string): boolean {
 }
 
 /** Leaves out the library's own commits, such as those of a merge, and those with a key that begins with `hiddenPrefix`. They tell a visitor nothing. */
-export function ownCommits(source: TransactionSource, hiddenPrefix = INTERNAL_PREFIX): TransactionSource {
+export function ownCommits(
+  source: TransactionSource,
+  hiddenPrefix = INTERNAL_PREFIX,
+): TransactionSource {
   const isHidden = (key: string): boolean => key.startsWith(hiddenPrefix) || isInternalKey(key);
   return {
     on: (type, listener) =>

@@ -23,13 +23,16 @@ export class BoxOffice {
   readonly seats: Collection<Seat>;
   readonly #ring: Tabring;
 
-  /** `open` must be from the same window as `ring`. From now on, the peer takes part in all races. */
+  /** `open` must be from the same window as `ring`. */
   constructor(ring: Tabring, open: typeof collection, onError: (error: unknown) => void) {
     this.#ring = ring;
     this.seats = open<Seat>(ring, 'seats', { onError });
+  }
 
+  /** From now on, the peer takes part in all races. */
+  enterRaces(): void {
     const run = (seat: number, from: PeerId): Promise<RaceResult> => this.#run(seat, from);
-    ring.handle<number, RaceResult>(RACE.handler, run, { merge: mergeResults });
+    this.#ring.handle<number, RaceResult>(RACE.handler, run, { merge: mergeResults });
   }
 
   /** Resolves to null if the seat is taken. */
@@ -76,7 +79,6 @@ function mergeResults(a: RaceResult, b: RaceResult): RaceResult {
 
 /** The keys of a collection are the library's own, and tell a visitor nothing. */
 function withPlainKeys(commit: CommitTrace, seat: number): CommitTrace {
-  console.log('KEYS', JSON.stringify(commit.items.map(i => [i.key, i.isRead])));
   const items = commit.items.map(item => ({
     ...item,
     key: item.isRead ? 'the list of seats' : `seat ${seat}`,

@@ -19,8 +19,9 @@ const OPTIONS = { placement: 'spread', onMerge: mergeLists } as const;
 const element = joinPage('demo', OPTIONS);
 const picture = new Picture('ring');
 const theatre = new Theatre(commit => {
+  if (!element.ring) return;
   // A new source is shown at once, also while an earlier commit is still being played.
-  if (element.ring) picture.commits.source = beginningWith(commit, ownCommits(element.ring, LIST_KEY));
+  picture.commits.source = beginningWith(commit, ownCommits(element.ring, LIST_KEY));
 });
 const store = find('ring-store', RingStore);
 const fallback = find('.fallback', HTMLElement);

@@ -45,7 +45,10 @@ export class SeatMap {
       button.ariaLabel = label;
       button.title = label;
       button.classList.toggle('booked', seat !== undefined);
-      button.style.setProperty('--colour', typeof seat?.peer === 'string' ? peerColour(seat.peer) : null);
+      button.style.setProperty(
+        '--colour',
+        typeof seat?.peer === 'string' ? peerColour(seat.peer) : null,
+      );
     }
   }
 

@@ -27,6 +27,7 @@ export class Theatre {
   open(ring: Tabring): void {
     this.#stopObserving?.();
     this.#office = new BoxOffice(ring, collection, sayError);
+    this.#office.enterRaces();
     this.#stopObserving = this.#office.seats.where({}).observe(
       (seats, { isLocal }) => {
         this.#map.show(seats);
@@ -41,7 +42,7 @@ export class Theatre {
   /** Lets a peer of this tab take part in races. */
   async admit(peer: AddedPeer): Promise<void> {
     const collections = await peer.loadCollections();
-    new BoxOffice(peer.ring, collections.collection, sayError);
+    new BoxOffice(peer.ring, collections.collection, sayError).enterRaces();
   }
 
   /** Has all peers try one free seat. Rejects if none gets it. */

@@ -139,7 +139,9 @@ export class Page {
     on('transact', world => world.transact(this.#chosen));
     on('play', () => (this.isRunning = !this.isRunning));
     on('step', () => this.advance(STEP_MS));
-    this.#find('turnover', HTMLInputElement).addEventListener('input', () => this.#setTurnover(this.#world));
+    this.#find('turnover', HTMLInputElement).addEventListener('input', () =>
+      this.#setTurnover(this.#world),
+    );
     const count = this.#find('peer-count', HTMLInputElement);
     count.addEventListener('input', () => {
       this.#find('peer-count-text', HTMLOutputElement).value = count.value;

@@ -1,4 +1,10 @@
-import { TabringError, type CommitTrace, type PeerId, type RingMember, type Tabring } from 'tabring';
+import {
+  TabringError,
+  type CommitTrace,
+  type PeerId,
+  type RingMember,
+  type Tabring,
+} from 'tabring';
 import { peerName } from 'tabring/elements';
 import { counted } from '../frame/words.ts';
 

@@ -1,4 +1,10 @@
-import { isRetryable, type CommitTrace, type JoinOptions, type PeerId, type Tabring } from 'tabring';
+import {
+  isRetryable,
+  type CommitTrace,
+  type JoinOptions,
+  type PeerId,
+  type Tabring,
+} from 'tabring';
 import type { TabRing } from 'tabring/elements';
 import { find } from '../frame/find.ts';
 import { counted, inWords } from '../frame/words.ts';

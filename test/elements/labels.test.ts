@@ -48,10 +48,18 @@ function collisions(labels: readonly Box[], discs: readonly Disc[]): string[] {
   ];
 }
 
-function ringFaults(snapshot: RingSnapshot, replicas: ReplicaSnapshot[], widthPx: number): string[] {
+function ringFaults(
+  snapshot: RingSnapshot,
+  replicas: ReplicaSnapshot[],
+  widthPx: number,
+): string[] {
   const model = ringModel(snapshot, { replicas });
   const stage = stageFor({ widthPx, peerCount: model.peers.length, nameLength: 5 });
-  const scene = composeScene(model, { stage, places: targetPlaces(model, stage), active: undefined });
+  const scene = composeScene(model, {
+    stage,
+    places: targetPlaces(model, stage),
+    active: undefined,
+  });
 
   const dots = scene.peers.map(({ peer, centre, radius }) => ({
     centre,
@@ -63,7 +71,7 @@ function ringFaults(snapshot: RingSnapshot, replicas: ReplicaSnapshot[], widthPx
   return [...lacking, ...collisions(boxes, [...dots, ...pins])];
 }
 
-function commitFaults(refs: readonly PeerRef[], hasRoles: boolean, widthPx: number): string[] {
+function commitFaults(refs: readonly PeerRef[], widthPx: number): string[] {
   const ids = refs.map(({ peer }) => peer);
   const items = [{ key: 'key', isRead: false, participants: ids }];
   const trace = { ...commitOf(refs), items };
@@ -73,12 +81,16 @@ function commitFaults(refs: readonly PeerRef[], hasRoles: boolean, widthPx: numb
     self: ids[0],
   };
   const stage = stageFor({ widthPx, peerCount: refs.length, nameLength: 7, lineCount: 3 });
-  const moment = { phases: tellCommit(trace), phase: 0, progress: 1, stage, hasRoles };
-  const scene = composeCommit({ name: '', number: 1, trace, places }, { ...moment, gone: new Set() });
+  const moment = { phases: tellCommit(trace), phase: 0, progress: 1, stage, hasRoles: false };
+  const scene = composeCommit(
+    { name: '', number: 1, trace, places },
+    { ...moment, gone: new Set() },
+  );
 
   const boxes = scene.labels.map(({ box }) => box);
   const lacking = boxes.length < refs.length ? ['a label is missing'] : [];
-  return [...lacking, ...collisions(boxes, scene.actors)];
+  const dots = scene.actors.map(({ centre, radius }) => ({ centre, radius: radius + HELD_PX }));
+  return [...lacking, ...collisions(boxes, dots)];
 }
 
 describe('the labels of up to nine peers', () => {
@@ -109,6 +121,6 @@ describe('the labels of up to nine peers', () => {
   });
 
   it('are all drawn, clear of each other, in a commit', () => {
-    expectNoFaults((refs, _seed, widthPx) => commitFaults(refs, false, widthPx));
+    expectNoFaults((refs, _seed, widthPx) => commitFaults(refs, widthPx));
   });
 });

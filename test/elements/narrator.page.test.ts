@@ -18,7 +18,13 @@ function ringOf(surveys: Survey[]): Tabring {
     get status() {
       return surveys.length > 0 ? 'connected' : 'left';
     },
-    snapshot: () => ({ pred: null, successors: [], links: [], members: members(), replicas: { degree: 2, slotCount: 16 } }),
+    snapshot: () => ({
+      pred: null,
+      successors: [],
+      links: [],
+      members: members(),
+      replicas: { degree: 2, slotCount: 16 },
+    }),
     async survey() {
       const found = members();
       surveys.shift();

@@ -69,7 +69,9 @@ describe('the page of the simulation, with time in our hands', () => {
     expectFigures({ rings: '2', peers: '60' });
     const [succeeded, all] = calls();
     expect(succeeded, 'the chart counts the calls without a majority').to.be.below(all!);
-    expect(document.querySelector<SVGPathElement>('#calls .failed')!.getBBox().height).to.be.above(0);
+    expect(document.querySelector<SVGPathElement>('#calls .failed')!.getBBox().height).to.be.above(
+      0,
+    );
     heal(MERGE_MS);
     expectFigures({ rings: '1', branches: '0', suspicions: '0' });
     expect(figure('merge')).to.match(/^\d+\.\d\d s$/);

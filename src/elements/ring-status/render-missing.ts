@@ -146,9 +146,14 @@ function timeText(atMs: number, timeStyle: 'short' | 'medium', words: Words): st
   return words.time(atMs, { timeStyle, dateStyle: isToday ? undefined : 'medium' });
 }
 
-function renderPeer(peer: MissingTabs['peers'][number], { isSpread, words }: MissingView): TemplateResult {
+function renderPeer(
+  peer: MissingTabs['peers'][number],
+  { isSpread, words }: MissingView,
+): TemplateResult {
   const { id, label, sinceMs, presentMs } = peer;
-  const unnamed = isSpread ? words.prefer('missing.unnamedTab', 'missing.unnamed') : 'missing.unnamed';
+  const unnamed = isSpread
+    ? words.prefer('missing.unnamedTab', 'missing.unnamed')
+    : 'missing.unnamed';
   const name = label ?? words.text(unnamed, { name: peerName(id), id: shortName(id) });
   const time = timeText(sinceMs, 'short', words);
   const isBrief = presentMs !== undefined && presentMs < PRESENT_MS_MAX;

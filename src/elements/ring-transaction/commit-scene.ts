@@ -72,6 +72,9 @@ export interface SceneMoment {
 const MANAGER_SCALE = 1.35;
 /** Space for the segments of the items around a dot. */
 const HELD_PX = 6;
+/** Possible distances of a label from its dot: along the circle, and outwards from the segments. */
+const LABEL_ASIDE_PX = [0, 12, -12, 24, -24];
+const LABEL_OUT_PX = [3, 8];
 
 /** Computes every shape of a commit at one moment. */
 export function composeCommit({ trace, places }: SeenCommit, moment: SceneMoment): CommitScene {
@@ -80,7 +83,10 @@ export function composeCommit({ trace, places }: SeenCommit, moment: SceneMoment
   const refs = cast.flatMap(peer => places.refs.get(peer) ?? []);
   refs.sort((a, b) => a.position - b.position);
   const exact = refs.map(ref => angleOf(ref.position));
-  const gapPx = Math.max(2 * (stage.dotPx * MANAGER_SCALE + HELD_PX), labelGapPx(refs.length, stage));
+  const gapPx = Math.max(
+    2 * (stage.dotPx * MANAGER_SCALE + HELD_PX),
+    labelGapPx(refs.length, stage),
+  );
   const angles = spread(
     exact,
     refs.map(() => gapPx / stage.radiusPx),
@@ -180,18 +186,26 @@ export function rolesOf({ isManager, isReplicatedManager }: ActorShape): string 
   return isReplicatedManager ? 'home' : 'TP';
 }
 
-function labels(actors: readonly ActorShape[], { stage, hasRoles }: SceneMoment): PlacedLabel<ActorShape>[] {
+function labels(
+  actors: readonly ActorShape[],
+  { stage, hasRoles }: SceneMoment,
+): PlacedLabel<ActorShape>[] {
   const { widthPx, heightPx, fontPx, radiusPx } = stage;
   const requests = actors.map(actor => ({
     subject: actor,
-    lines: [...(actor.isSelf ? ['you'] : nameLines(actor.name)), ...(hasRoles ? [rolesOf(actor)] : [])],
-    places: [0, 12, -12, 24, -24].map(aside => ({
-      angle: actor.angle + aside / radiusPx,
-      radius: radiusPx + actor.radius + HELD_PX + 3,
-    })),
+    lines: [
+      ...(actor.isSelf ? ['you'] : nameLines(actor.name)),
+      ...(hasRoles ? [rolesOf(actor)] : []),
+    ],
+    places: LABEL_ASIDE_PX.flatMap(aside =>
+      LABEL_OUT_PX.map(out => ({
+        angle: actor.angle + aside / radiusPx,
+        radius: radiusPx + actor.radius + HELD_PX + out,
+      })),
+    ),
     priority: actor.isManager ? 2 : actor.isReplicatedManager ? 1 : 0,
   }));
-  const obstacles = actors.map(({ centre, radius }) => ({ centre, radius: radius + HELD_PX - 2 }));
+  const obstacles = actors.map(({ centre, radius }) => ({ centre, radius: radius + HELD_PX + 1 }));
   return placeLabels(requests, obstacles, {
     metrics: { charPx: fontPx * 0.62, linePx: fontPx * 1.25 },
     bounds: boxAround({ x: 0, y: 0 }, widthPx, heightPx),

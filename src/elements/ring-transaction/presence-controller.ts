@@ -10,20 +10,20 @@ import type { CommitsController, SeenCommit } from './commits-controller.ts';
 const PERIOD_MS = 250;
 
 /** Tracks which peers are there, because a commit stays on the screen while its peers may leave. */
-export class PresenceController {
+export class PresenceController extends PollController {
   readonly #commits: CommitsController;
   #present: ReadonlySet<PeerId> = new Set();
   #lookedMs = -Infinity;
   #shown: SeenCommit | undefined;
 
   constructor(host: LitElement, commits: CommitsController) {
-    this.#commits = commits;
-    new PollController(host, {
+    super(host, {
       work: async () => {
         if (commits.commits.length > 0 && this.#look()) host.requestUpdate();
       },
       delayMs: () => PERIOD_MS,
     });
+    this.#commits = commits;
   }
 
   /** The peers in the drawing of this commit that are no longer there. */

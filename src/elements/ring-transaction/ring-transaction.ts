@@ -118,7 +118,10 @@ export class RingTransaction extends BaseElement {
     const { trace } = commit;
     const { phase } = this.#playback;
     const ms = decidedMs(trace);
-    return html`<div class="layout ${this.#isTechnical ? 'technical' : ''}" @keydown=${this.#onKeyDown}>
+    return html`<div
+      class="layout ${this.#isTechnical ? 'technical' : ''}"
+      @keydown=${this.#onKeyDown}
+    >
       ${this.#renderStage(commit)}
       <div class="aside">
         <div class="head">

@@ -31,7 +31,10 @@ export function placePins(
   { stage, dots, boxes }: PinObstacles & { readonly stage: Stage },
 ): number[] {
   const discs = [...dots];
-  const discAt = (angle: number): Disc => ({ centre: pinAt(angle, stage), radius: stage.pinPx + 1 });
+  const discAt = (angle: number): Disc => ({
+    centre: pinAt(angle, stage),
+    radius: stage.pinPx + 1,
+  });
   const isFree = (pin: Disc): boolean =>
     !discs.some(disc => meets(disc, pin)) && !boxes.some(box => touches(box, pin));
 

@@ -13,7 +13,19 @@ import {
   TURN,
   type Point,
 } from './circle.ts';
-import { boxAround, labelGapPx, LABELLED_COUNT_MAX, placeLabel, placeLabels, touches, type Box, type Disc, type LabelMetrics, type LabelPlace, type PlacedLabel } from './labels.ts';
+import {
+  boxAround,
+  labelGapPx,
+  LABELLED_COUNT_MAX,
+  placeLabel,
+  placeLabels,
+  touches,
+  type Box,
+  type Disc,
+  type LabelMetrics,
+  type LabelPlace,
+  type PlacedLabel,
+} from './labels.ts';
 import type { KeyReplica, PeerModel, RingModel } from './model.ts';
 import { pinAt, placePins, type PinObstacles, type PinWish } from './pins.ts';
 import { spread, warp } from './spread.ts';
@@ -304,7 +316,10 @@ function discOf({ peer, centre, radius }: PeerShape): Disc {
 }
 
 /** The nearest place of a peer's label that is clear of its dot, and outside the lines of all replicas. */
-function outerLabel(shape: PeerShape, stage: Stage): { readonly at: LabelPlace; readonly box: Box } {
+function outerLabel(
+  shape: PeerShape,
+  stage: Stage,
+): { readonly at: LabelPlace; readonly box: Box } {
   const request = { subject: shape.peer, lines: linesOf(shape.peer) };
   const lines = { centre: { x: 0, y: 0 }, radius: orbitOf(stage) + TRAIL_PX };
 

@@ -5,7 +5,11 @@ import type { LOGOUT_TEXTS } from './logout.ts';
 import type { SPREAD_TEXTS } from './status.ts';
 import type { viewTexts } from './view.ts';
 
-type OptionalKey = keyof typeof historyTexts | keyof typeof LOGOUT_TEXTS | keyof typeof SPREAD_TEXTS | keyof typeof viewTexts;
+type OptionalKey =
+  | keyof typeof historyTexts
+  | keyof typeof LOGOUT_TEXTS
+  | keyof typeof SPREAD_TEXTS
+  | keyof typeof viewTexts;
 
 /** Plain text with placeholders such as `{name}`. A text with `{count}` may have a form for each plural category. */
 export type ElementText =

@@ -79,7 +79,9 @@ describe("a browser's disk", () => {
         freeBytes -= moreBytes;
         this.size = size;
       };`);
-    expect(await codeOf(disk.draft(2e9))).to.equal('no-space');
+    const refused = disk.draft(2e9);
+    expect(await codeOf(refused)).to.equal('no-space');
+    expect(await refused.catch(String)).to.match(/leave a reserve .* 256 MB/);
     expect((await disk.usage()).availableBytes).to.be.closeTo(capacityOf(roomBytes), 10e6);
     disk.close();
   });

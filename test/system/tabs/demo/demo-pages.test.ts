@@ -21,7 +21,9 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
     await open();
     await page.bringToFront();
     await page.locator('ring-view .count').waitFor();
-    for (const part of ['#second-setup', '#seats', 'pre', 'ring-view svg.ring']) await assertOnFirstScreen(page.locator(part));
+    for (const part of ['#second-setup', '#seats', 'pre', 'ring-view svg.ring']) {
+      await assertOnFirstScreen(page.locator(part));
+    }
     await page.getByRole('button', { name: 'Store', exact: true }).click();
     await page.getByText('Stored “greeting”.').waitFor();
     assert.equal(`${await page.locator('pre').textContent()}\n`, blocksOf('README.md')[0]);

@@ -73,7 +73,9 @@ async function race({ page }: Tab, press: () => Promise<void>): Promise<[string,
 
   const line = await page.evaluate(() => narrated.slice(narrated.lastIndexOf('Committing…'))[1]);
   const [, name, seat] =
-    /^(\w+ \w+) got seat (\d+), and 3 other peers were refused\. The booking committed on/.exec(line!) ?? [];
+    /^(\w+ \w+) got seat (\d+), and 3 other peers were refused\. The booking committed on/.exec(
+      line!,
+    ) ?? [];
   assert.ok(name, line);
   return [`Seat ${seat}, booked by ${name}`, name];
 }
@@ -181,7 +183,10 @@ describe('the theatre of the first page', () => {
       await seat(second).click();
       const booked = await bookedSeats(first, 1);
       const colourOf = (part: Locator, property: string): Promise<string> =>
-        part.evaluate((element, name) => getComputedStyle(element).getPropertyValue(name), property);
+        part.evaluate(
+          (element, name) => getComputedStyle(element).getPropertyValue(name),
+          property,
+        );
       assert.equal(
         await colourOf(seat(first), 'background-color'),
         await colourOf(second.page.locator('#own-name'), 'color'),
