@@ -222,9 +222,22 @@ export class World extends EventTarget {
     const items = keys.map(key => ({ key, base: null, value }));
     const list = keys.join(' and ').replace(' and ', keys.length > 2 ? ', ' : ' and ');
     this.#tell('store', `peer ${host.number} writes ${list} in one transaction`);
-    this.simulation.call(host, { type: 'commit', items, attempt: 0 }, ({ type }) => {
-      this.#tell('store', `peer ${host.number}: ${ENDS[type] ?? 'timed out'}`);
+    this.#readAll(host, keys, () => {
+      this.simulation.call(host, { type: 'commit', items, attempt: 0 }, ({ type }) => {
+        this.#tell('store', `peer ${host.number}: ${ENDS[type] ?? 'timed out'}`);
+      });
     });
+  }
+
+  /** A read tells a peer the present owners of a key. With outdated ones, the first attempt of a commit would abort. */
+  #readAll(host: SimulatedPeer, keys: readonly string[], onEnd: () => void): void {
+    let waitingCount = keys.length;
+    for (const key of keys) {
+      this.simulation.call(host, { type: 'get', key, isLocal: false }, () => {
+        waitingCount -= 1;
+        if (waitingCount === 0) onEnd();
+      });
+    }
   }
 
   #someOf(hosts: readonly SimulatedPeer[]): SimulatedPeer[] {

@@ -83,14 +83,12 @@ export class Narrator {
     running.push(...skipped);
     const arrived = running.filter(peer => before && !before.includes(peer));
     this.#running = running;
-    const departed = before?.filter(peer => !running.includes(peer)) ?? [];
+    const recovering = members.filter(isRecovering).map(({ ref }) => ref.peer);
+    const departed = [...(before ?? []), ...recovering].filter(
+      peer => !running.includes(peer) && !this.#lost.has(peer),
+    );
     if (departed.some(peer => !this.#crashed.has(peer))) this.#options.onDeparture();
-    for (const peer of [
-      ...(before ?? []),
-      ...members.filter(isRecovering).map(({ ref }) => ref.peer),
-    ]) {
-      this.#lost.add(peer);
-    }
+    for (const peer of departed) this.#lost.add(peer);
     for (const peer of running) this.#lost.delete(peer);
     for (const peer of arrived) this.#crashed.delete(peer);
 

@@ -53,6 +53,10 @@ describe('a generated secret', () => {
     }
   });
 
+  it('names only the cause of the damage, because the elements add the advice', () => {
+    expect(() => parseSecret('trip', 'tbr1n_0')).to.throw(/^the secret is cut short or altered$/);
+  });
+
   it('leaves all other secrets as they are', async () => {
     for (const secret of ['tbr1', 'tbr1n', 'TBR1N_0', ' tbr1n_', '0'.repeat(40)]) {
       expect(parseSecret('trip', secret), secret).to.equal(null);

@@ -4,7 +4,6 @@ import type { Locator, Page } from 'playwright-core';
 import { withBuilt } from '../../../../bench/lab.ts';
 import { button } from '../controls.ts';
 import { withBrowser, type Tab, type TabBrowser } from '../harness.ts';
-import { untilShown } from '../rings.ts';
 import { BUSY_LINKS } from './demo-links.ts';
 
 /** What a phone's browser leaves for the page. */
@@ -13,6 +12,7 @@ const PHONE = { width: 390, height: 664 };
 const TIMEOUT_MS = 90_000;
 const RACE_COUNT = 50;
 const SEAT_COUNT = 20;
+const ONE_WINNER = /^(\w+ \w+) got seat (\d+), and 3 other peers were refused\. The booking committed on/m;
 
 declare const narrated: string[];
 
@@ -69,14 +69,11 @@ async function bookedSeats({ page }: Tab, count: number): Promise<string[]> {
 /** Starts a race among four peers by `press`. Resolves to the label that its seat must get, and the winner's name. */
 async function race({ page }: Tab, press: () => Promise<void>): Promise<[string, string]> {
   await press();
-  await page.locator('#tour-write[aria-disabled=false]').waitFor();
+  await page.waitForFunction(() => document.querySelector('#tour-write')!.ariaDisabled === 'false');
 
-  const line = await page.evaluate(() => narrated.slice(narrated.lastIndexOf('Committing…'))[1]);
-  const [, name, seat] =
-    /^(\w+ \w+) got seat (\d+), and 3 other peers were refused\. The booking committed on/.exec(
-      line!,
-    ) ?? [];
-  assert.ok(name, line);
+  const said = await page.evaluate(() => narrated.slice(narrated.lastIndexOf('Committing…')).join('\n'));
+  const [, name, seat] = ONE_WINNER.exec(said) ?? [];
+  assert.ok(name, said);
   return [`Seat ${seat}, booked by ${name}`, name];
 }
 
@@ -119,8 +116,8 @@ describe('the theatre of the first page', () => {
       // The picture has the winner's own commit.
       const commit = page.locator('ring-transaction');
       await commit.locator('[part=peer]').nth(3).waitFor();
-      const writer = await commit.locator('.label.self tspan').allTextContents();
-      assert.ok(writer.join(' ').startsWith(winner === ownName ? 'you' : winner), String(writer));
+      const writer = (await commit.locator('.label.self tspan').allTextContents()).join(' ');
+      assert.ok((writer === 'you' ? ownName! : writer).startsWith(winner), `${writer}, ${won}`);
       await commit.locator('.items').getByText(won.split(',')[0]!).waitFor();
       assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), PHONE.width);
 
@@ -177,7 +174,7 @@ describe('the theatre of the first page', () => {
     withBrowser({}, async browser => {
       const first = await openFirstPage(browser, `&${BUSY_LINKS}`);
       const second = await openFirstPage(browser, `&${BUSY_LINKS}`);
-      await untilShown(first, 2);
+      await untilNarrated(first, 'The ring has 2 peers');
 
       const seat = ({ page }: Tab): Locator => page.getByRole('button', { name: /^Seat 7,/ });
       await seat(second).click();
