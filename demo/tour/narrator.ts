@@ -155,7 +155,7 @@ export function describeCommit(ring: Tabring, { items }: CommitTrace): string {
 
   const hasOthers = successors.some(({ peer }) => peer !== ring.id);
   const cause = hasOthers
-    ? 'They take some seconds to move to new peers, so try again.'
+    ? 'They move to the new peers within seconds.'
     : 'Add peers, and they will share them.';
   return `committed on 1 peer, which still has all ${replicas.degree} replicas. ${cause}`;
 }

@@ -70,6 +70,6 @@ describe("the narrator of the demo's first page", () => {
     };
 
     expect(describeAmong(1)).to.match(/on 1 peer, which still has all 4 replicas\. Add peers/);
-    expect(describeAmong(3)).to.match(/on 1 peer, .* some seconds to move to new peers/);
+    expect(describeAmong(3)).to.match(/on 1 peer, .* move to the new peers within seconds/);
   });
 });

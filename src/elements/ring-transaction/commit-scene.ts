@@ -207,7 +207,8 @@ function labels(
   }));
   const obstacles = actors.map(({ centre, radius }) => ({ centre, radius: radius + HELD_PX + 1 }));
   return placeLabels(requests, obstacles, {
-    metrics: { charPx: fontPx * 0.62, linePx: fontPx * 1.25 },
+    // Names are bold here, and so wider than in the drawing of the ring.
+    metrics: { charPx: fontPx * 0.68, linePx: fontPx * 1.25 },
     bounds: boxAround({ x: 0, y: 0 }, widthPx, heightPx),
   });
 }

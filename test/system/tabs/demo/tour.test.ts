@@ -12,7 +12,8 @@ const PHONE = { width: 390, height: 664 };
 const TIMEOUT_MS = 90_000;
 const RACE_COUNT = 50;
 const SEAT_COUNT = 20;
-const ONE_WINNER = /^(\w+ \w+) got seat (\d+), and 3 other peers were refused\. The booking committed on/m;
+const ONE_WINNER =
+  /^(\w+ \w+) got seat (\d+), and 3 other peers were refused\. The booking committed on/m;
 
 declare const narrated: string[];
 
@@ -71,7 +72,9 @@ async function race({ page }: Tab, press: () => Promise<void>): Promise<[string,
   await press();
   await page.waitForFunction(() => document.querySelector('#tour-write')!.ariaDisabled === 'false');
 
-  const said = await page.evaluate(() => narrated.slice(narrated.lastIndexOf('Committing…')).join('\n'));
+  const said = await page.evaluate(() =>
+    narrated.slice(narrated.lastIndexOf('Committing…')).join('\n'),
+  );
   const [, name, seat] = ONE_WINNER.exec(said) ?? [];
   assert.ok(name, said);
   return [`Seat ${seat}, booked by ${name}`, name];
