@@ -100,14 +100,18 @@ export class CrowdCheckpoints {
       const isPossible = ranges.length <= KEYS_MAX && ranges.every(one => one.isWanted());
       if (!isPossible || count > ATTEMPT_COUNT_MAX) return onDone(null);
 
-      this.#attempt(count <= TELLER_ATTEMPT_COUNT ? wanted : { ranges }, out, (digests, late, isLocked) => {
-        if (digests) return onDone(digests);
-        if (isLocked && ++lockedCount <= LOCKED_COUNT_MAX) return attempt(count);
+      this.#attempt(
+        count <= TELLER_ATTEMPT_COUNT ? wanted : { ranges },
+        out,
+        (digests, late, isLocked) => {
+          if (digests) return onDone(digests);
+          if (isLocked && ++lockedCount <= LOCKED_COUNT_MAX) return attempt(count);
 
-        if (wasLate) for (const one of late) one.onTellerLate();
-        wasLate = late.length > 0;
-        attempt(count + 1);
-      });
+          if (wasLate) for (const one of late) one.onTellerLate();
+          wasLate = late.length > 0;
+          attempt(count + 1);
+        },
+      );
     };
     attempt(1);
   }
@@ -120,7 +124,11 @@ export class CrowdCheckpoints {
   #attempt(
     wanted: Wanted,
     out: ReplicaOut,
-    onDone: (digests: readonly string[] | null, late: readonly Tracked[], isLocked: boolean) => void,
+    onDone: (
+      digests: readonly string[] | null,
+      late: readonly Tracked[],
+      isLocked: boolean,
+    ) => void,
   ): void {
     const { ranges } = wanted;
     let digests: readonly string[] | null = null;
@@ -140,7 +148,11 @@ export class CrowdCheckpoints {
     const missing = (): typeof trails =>
       trails.filter(({ seen }, at) => !seen.has(digests?.[at] ?? ''));
 
-    const end = (result: readonly string[] | null, late: readonly Tracked[] = [], isLocked = false): void => {
+    const end = (
+      result: readonly string[] | null,
+      late: readonly Tracked[] = [],
+      isLocked = false,
+    ): void => {
       cancelWait();
       for (const { tracked, listener } of trails) tracked.listeners.delete(listener);
       onDone(result, late, isLocked);
@@ -221,7 +233,13 @@ export class CrowdCheckpoints {
 
     const ranges = all.map(({ partition, range, content }) => ({ partition, range, content }));
     const kind = tellerOf && ({ isCatchUp: true } as const);
-    const request = { type: 'observe.check', observer: ring.self, number, ranges, ...kind } as const;
+    const request = {
+      type: 'observe.check',
+      observer: ring.self,
+      number,
+      ranges,
+      ...kind,
+    } as const;
     post.ask(checker.owner, checker.cell, request, this.#config.requestTimeoutMs, reply => {
       if (reply?.type === 'observe.checkOk' || !this.#open.has(number)) return;
       // The owner is gone, or of a release that does not know the request (wire: up to 0.8.0).
@@ -235,7 +253,11 @@ export class CrowdCheckpoints {
    * the choice is the first usable owner of the first crowded partition. A vault's peer comes before the other owners,
    * because it has a majority by itself. To catch up, the teller comes first, because the reports follow its replica.
    */
-  #checkerFor(ranges: readonly Tracked[], teller: PeerId | undefined, out: ReplicaOut): { owner: PeerId; cell: number } | null {
+  #checkerFor(
+    ranges: readonly Tracked[],
+    teller: PeerId | undefined,
+    out: ReplicaOut,
+  ): { owner: PeerId; cell: number } | null {
     const { slots, placement, post } = this.#parts;
     for (const [owner, untilMs] of this.#avoided) {
       if (untilMs <= out.now) this.#avoided.delete(owner);

@@ -60,10 +60,19 @@ export class CheckRequests {
     return taken;
   }
 
-  answer(requests: readonly ObserveCheck[], digestOf: (one: Subject) => string | null, isLocked = false): void {
+  answer(
+    requests: readonly ObserveCheck[],
+    digestOf: (one: Subject) => string | null,
+    isLocked = false,
+  ): void {
     for (const { observer, number, ranges } of requests) {
       const digests = ranges.map(digestOf);
-      const result = { type: 'observe.checked', number, digests, ...(isLocked && { isLocked }) } as const;
+      const result = {
+        type: 'observe.checked',
+        number,
+        digests,
+        ...(isLocked && { isLocked }),
+      } as const;
       this.#parts.router.send(observer.position, result, observer.peer);
     }
   }
