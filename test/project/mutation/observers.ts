@@ -73,6 +73,13 @@ export const observersArea: Area = {
         why: 'Where three tabs hold everything, each change travels once more to each of them.',
       },
     },
+    'src/core/replication/observation/crowd-catch-ups.ts': {
+      'catch-up-trusts-teller': {
+        source: `if (this.#includes(subject, found))`,
+        replacement: `if (found)`,
+        why: 'A crowd counts as caught up with a teller that has missed a commit.',
+      },
+    },
     'src/core/replication/observation/crowd-tree.ts': {
       'round-reorders-commits': {
         source: `changes: members[0]?.changes ?? [],`,
