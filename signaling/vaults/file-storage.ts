@@ -59,7 +59,12 @@ export class FileStorage implements Storage {
     const folder = ledger.vaultOf(network);
     const entry = folder && ledger.entryOf(folder);
     return entry
-      ? { id: basename(folder), isInUse: entry.state === 'used', ...entry.access }
+      ? {
+          id: basename(folder),
+          isInUse: entry.state === 'used',
+          isEnded: entry.state === 'ended',
+          ...entry.access,
+        }
       : null;
   }
 

@@ -35,7 +35,7 @@ export class PieceFolder implements StoredFiles {
     this.#disk = disk;
   }
 
-  put(name: string, bytes: Uint8Array): Promise<void> {
+  put(name: string, bytes: Uint8Array, ignoresLimits = false): Promise<void> {
     const { ledger, lock } = this.#disk;
     const path = this.#pathOf(name);
     return this.#change(async () => {
@@ -43,7 +43,7 @@ export class PieceFolder implements StoredFiles {
       // A killed server may have left a piece whose name is not durable yet.
       if (isWhole((await unlessMissing(stat(path)))?.size)) return syncFolder(dirname(path));
       const usage = blobUsage(bytes.length);
-      checkFileRoom(ledger.fileRoom(this.#vault), usage);
+      if (!ignoresLimits) checkFileRoom(ledger.fileRoom(this.#vault), usage);
       this.#add(usage);
       ledger.freeBytes -= usage.cost; // An upload can fill a disk between two surveys.
       this.#changedMs = null;

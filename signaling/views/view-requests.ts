@@ -16,19 +16,22 @@ const MARK = /^([a-z-]{1,16}\.[\da-f]{0,64})?$/;
 const SHAPE = { depthMax: 2, partCountMax: 16 };
 
 const token = v.pipe(v.instance(Uint8Array), v.maxLength(64));
+const label = v.pipe(v.string(), v.regex(/^[\da-f]{32}$/));
 const former = v.pipe(v.string(), v.regex(/^[\da-f]{0,64}$/));
 
 const memberRequest = v.variant('type', [
-  v.object({ type: v.literal('look'), token }),
+  v.object({ type: v.literal('look'), token, label }),
+  v.object({ type: v.literal('list'), token, label }),
   v.object({
     type: v.literal('put'),
     token,
+    label,
     former,
     tag: v.pipe(former, v.nonEmpty()),
     bytes: v.pipe(v.instance(Uint8Array), v.minLength(1), v.maxLength(VIEW_BYTES_MAX)),
   }),
-  v.object({ type: v.literal('outdate'), token, former }),
-  v.object({ type: v.literal('withdraw'), token }),
+  v.object({ type: v.literal('outdate'), token, label, former }),
+  v.object({ type: v.literal('withdraw'), token, label }),
 ]);
 
 /** `path` is what follows `/view`. Like the other functions here, it throws a `Refusal`. */

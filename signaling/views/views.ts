@@ -153,12 +153,13 @@ export class Views {
     const known = await this.#vaults.vaultAt(network);
     if (!known) return null;
 
-    const { id, tokens, isDeleted, isInUse } = known;
+    const { id, tokens, isDeleted, isInUse, isEnded } = known;
     return {
       // Until its secret changes, a vault's id stands for its token.
       tokens: tokens.length > 0 ? tokens : [id],
       isDeleted,
       isInUse,
+      isEnded,
       useFiles: (purpose, work) => this.#vaults.useFiles(id, purpose, work),
     };
   }

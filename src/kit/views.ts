@@ -13,6 +13,8 @@ export interface Membership {
   /** Names the present secret. */
   readonly keyId: string;
   readonly token: Uint8Array;
+  /** Unlike the token, it is unknown to the server. */
+  readonly root: Uint8Array;
 }
 
 function partsOf(ring: Tabring): RingParts {
@@ -23,7 +25,9 @@ function partsOf(ring: Tabring): RingParts {
 export function membershipOf(ring: Tabring): Membership | null {
   const closed = partsOf(ring).tab.keys?.closed;
   if (!closed) return null;
-  return { network: closed.network, keyId: closed.keyId, token: closed.vaultKeys.token };
+
+  const { network, keyId, root, vaultKeys } = closed;
+  return { network, keyId, root, token: vaultKeys.token };
 }
 
 /** The address of the ring's signaling server; null without one. */

@@ -16,7 +16,7 @@ export class PgFiles implements StoredFiles {
     this.#vault = vault;
   }
 
-  put(name: string, bytes: Uint8Array): Promise<void> {
+  put(name: string, bytes: Uint8Array, ignoresLimits = false): Promise<void> {
     const { id, totals } = this.#vault;
     const usage = blobUsage(bytes.length);
     return this.#change(async (query, row) => {
@@ -24,7 +24,8 @@ export class PgFiles implements StoredFiles {
       if ((await query(`select from ${PIECES} and name = $2`, id, name)).length > 0) {
         return NO_USAGE;
       }
-      checkFileRoom(await totals.fileRoom(query, Number(row.file_cost), usage.cost), usage);
+      const room = await totals.fileRoom(query, Number(row.file_cost), usage.cost);
+      if (!ignoresLimits) checkFileRoom(room, usage);
       await query('insert into tabring_pieces values ($1, $2, $3)', row.key, name, bytes);
       return usage;
     });

@@ -58,7 +58,8 @@ export class PgStorage implements Storage {
 
   async vaultOf(network: string): ReturnType<Storage['vaultOf']> {
     const [vault] = await this.#database.query<KnownVault>(
-      `select id, generation is not null and not is_ended as "isInUse", tokens, is_deleted as "isDeleted"
+      `select id, generation is not null and not is_ended as "isInUse",
+        generation is not null and is_ended as "isEnded", tokens, is_deleted as "isDeleted"
       from tabring_vaults where network = $1`,
       network,
     );

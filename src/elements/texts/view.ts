@@ -4,7 +4,7 @@ export const viewTexts = {
   /** `time` is when a member has published the rows. */
   'view.shown': 'This link can only read. Last change: {time}.',
   'view.offline': 'The server cannot be reached, so there may be later changes.',
-  'view.outdated': 'There are later changes, which do not fit on the server.',
+  'view.outdated': 'There may be later changes, which the group could not publish.',
   'view.unreachable': 'The server cannot be reached. This page keeps trying.',
   'view.notFound':
     'The server has nothing for this link. It appears when a member opens the group.',
@@ -13,5 +13,6 @@ export const viewTexts = {
   'view.secretChanged':
     'This link has ended, because the group has changed its own link. Ask for a new one.',
   'view.deleted': 'This group has been deleted.',
+  'view.detached': 'This link has ended, because the group has taken its data off the server.',
   'view.failed': 'This link cannot be opened: {message}',
 };

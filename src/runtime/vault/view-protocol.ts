@@ -42,6 +42,8 @@ export type ReaderRequest =
 /** `former` is the tag that the member has seen, or empty. A change is refused with `conflict` unless it still holds. */
 export type MemberAction =
   | { readonly type: 'look' }
+  /** The answer's bytes are the addresses of all views with the request's label, as text. */
+  | { readonly type: 'list' }
   | {
       readonly type: 'put';
       readonly former: string;
@@ -51,13 +53,13 @@ export type MemberAction =
   | { readonly type: 'outdate'; readonly former: string }
   | { readonly type: 'withdraw' };
 
-/** `token` is the vault's present one. */
-export type MemberRequest = MemberAction & { readonly token: Uint8Array };
+/** `token` is the vault's present one. `label` is a keyed hash of the view's name, and equal for all its links. */
+export type MemberRequest = MemberAction & { readonly token: Uint8Array; readonly label: string };
 
 /**
- * - `shown`, `outdated`: the server has the view. It is outdated if a later one did not fit.
+ * - `shown`, `outdated`: the server has the view. It is outdated if members could not publish a later one.
  * - `missing`: the server has no such view, or no such vault.
- * - `withdrawn`, `secret-changed`, `vault-deleted`: the link has ended.
+ * - `withdrawn`, `secret-changed`, `vault-deleted`, `vault-detached`: the link has ended.
  * - `conflict`, `full`, `refused`: a member's change has failed, because of its `former`, the quota, or its token.
  * - `busy`: the server has no room for this reader now, or cannot use its storage.
  */
@@ -68,6 +70,7 @@ export type ViewStatus =
   | 'withdrawn'
   | 'secret-changed'
   | 'vault-deleted'
+  | 'vault-detached'
   | 'conflict'
   | 'full'
   | 'refused'

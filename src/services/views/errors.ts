@@ -6,18 +6,19 @@ import { CodedError } from '../../kit/errors.ts';
  * - `aborted`: the caller's `AbortSignal` fired, or the publication or the view is closed.
  * - `timeout`: the call's `timeoutMs` expired.
  * - `invalid-argument`: an option is not valid, or the function of `publish` has returned something other than rows.
- * - `unsupported`: the network has no vault, the server has no views, or the page is not a secure context.
+ * - `unsupported`: the network has no vault, the server has no views, something else answers in its place, or the page is not a secure context.
  * - `unreachable`: the server does not answer, or is busy.
  * - `denied`: a reader has tried to write, or has made a call that needs a ring.
  * - `secret-damaged`: the link is cut short or altered.
  * - `withdrawn`: a member has withdrawn the link.
  * - `secret-changed`: the link has ended with a change of the network's secret.
  * - `vault-deleted`: the link has ended with the network's vault.
+ * - `vault-detached`: the link has ended, because the members have detached the vault.
  * - `not-found`: the server has no view for this link now.
  * - `invalid-view`: the server has sent something that no member has signed, or that this release cannot read.
  * - `too-large`: the view exceeds a limit. Readers keep the last one that fitted, and are told that it is outdated.
  * - `store-full`: the vault's quota of files has no room for the view. Readers are told the same.
- * - `outdated`: a page with a higher `version` publishes this view, so this page cannot make a link.
+ * - `outdated`: a page with a higher `version` publishes this view, so this page has stopped publishing.
  */
 export type ReadLinkErrorCode =
   | 'aborted'
@@ -30,6 +31,7 @@ export type ReadLinkErrorCode =
   | 'withdrawn'
   | 'secret-changed'
   | 'vault-deleted'
+  | 'vault-detached'
   | 'not-found'
   | 'invalid-view'
   | 'too-large'

@@ -82,7 +82,7 @@ async function answerOf({ status: code, headers, body }: Response): Promise<View
   };
 }
 
-/** The answer comes from a proxy, or from a server without the route. */
+/** The answer comes from a proxy, from a captive portal, or from a server without the route. */
 function withoutStatus(code: number): null {
   if (code === 413) {
     const text = 'a proxy refuses the size of the view: it must accept requests of 1 MiB';
@@ -91,6 +91,7 @@ function withoutStatus(code: number): null {
   if (code !== 404 && code !== 200) return null;
 
   const text =
-    'the server has no read links: it needs a release after 0.8.0, and the flag --vaults';
+    'the answer is not that of a server with read links. Either something else has answered, such as the login page ' +
+    'of a Wi-Fi network, or the server needs a release after 0.8.0 and the flag --vaults';
   throw new ReadLinkError('unsupported', text);
 }

@@ -61,14 +61,15 @@ export function readKeyOf(publicKey: Uint8Array): Promise<string> {
   return hashOf(KEY_CHARS, 'view read key ', publicKey);
 }
 
-export async function secretOf({ network, token }: Membership, publicKey: Bytes): Promise<string> {
-  const fields = [
-    await hashOf(64, network),
-    shardOf(network),
-    await hashOf(EPOCH_CHARS, token),
-    await readKeyOf(publicKey),
-  ];
-  const text = PREFIX + fields.join('');
+/** The place of the address that has the present epoch, followed by `ending`. */
+export async function placeOf({ network, token }: Membership, ending: string): Promise<ViewPlace> {
+  const address = (await hashOf(EPOCH_CHARS, token)) + ending;
+  return { network: await hashOf(64, network), shard: shardOf(network), address };
+}
+
+export async function secretOf(membership: Membership, publicKey: Bytes): Promise<string> {
+  const { network, shard, address: epoch } = await placeOf(membership, '');
+  const text = PREFIX + network + shard + epoch + (await readKeyOf(publicKey));
   return text + (await hashOf(CHECKSUM_CHARS, text));
 }
 

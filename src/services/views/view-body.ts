@@ -1,5 +1,6 @@
 import { isRecord, kindOf } from '../../kit/checks.ts';
-import { decode, encodeEnvelope, ENVELOPE_DEPTH_MAX, isValue } from '../../kit/codec.ts';
+import { decode, encodeEnvelope, ENVELOPE_DEPTH_MAX } from '../../kit/codec.ts';
+import { whyUnstorable } from '../../kit/storable.ts';
 import type { StoredRow } from '../collections/remote/view-side.ts';
 import { ReadLinkError } from './errors.ts';
 
@@ -23,19 +24,39 @@ export type Body = {
   readonly files: Readonly<Record<string, Uint8Array | readonly string[]>>;
 };
 
-/** Checks what the function of `publish` has returned. Throws `invalid-argument`. */
+/** The rows of what the function of `publish` has returned. Throws `invalid-argument`. */
 export function checkTables(tables: unknown): Body['tables'] {
   if (!isRecord(tables)) {
     const text = `the function of publish must return an object with arrays of rows, got ${kindOf(tables)}`;
     throw new ReadLinkError('invalid-argument', text);
   }
 
-  for (const [name, rows] of Object.entries(tables)) {
-    if (isRows(rows) && isValue(rows, ENVELOPE_DEPTH_MAX - 2)) continue;
-    const text = `the published ${name} must be an array of rows with plain data, and without undefined`;
+  const checked = Object.entries(tables).map(([name, rows]) => {
+    if (Array.isArray(rows)) return [name, Array.from(rows, (row, at) => checkRow(name, at, row))];
+    const text = `the published ${name} must be an array of rows, got ${kindOf(rows)}`;
     throw new ReadLinkError('invalid-argument', text);
+  });
+  return Object.fromEntries(checked) as Body['tables'];
+}
+
+/** As in a collection, a field that is undefined is the same as a missing one. */
+function checkRow(name: string, at: number, given: unknown): StoredRow {
+  const place = `the published row ${name}[${at}]`;
+  if (!isPlain(given)) {
+    throw new ReadLinkError('invalid-argument', `${place} must be an object, got ${kindOf(given)}`);
   }
-  return tables as Body['tables'];
+
+  const row = Object.values(given).includes(undefined)
+    ? Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined))
+    : given;
+  const why = whyUnstorable(row);
+  if (!why) return row as StoredRow;
+
+  // Only the reader's collection knows which field is the key.
+  const { id } = row;
+  const hasId = typeof id === 'string' || typeof id === 'number';
+  const named = hasId ? `${place} with the id ${JSON.stringify(id)}` : place;
+  throw new ReadLinkError('invalid-argument', `in ${named}, ${why.text}`);
 }
 
 export function encodeBody(body: Body): Uint8Array {

@@ -41,6 +41,7 @@ export class SimulatedViews {
         tokens: log.tokens.map(token => hashOf(hexToBytes(token))),
         isDeleted: log.isDeleted,
         isInUse: log.isInUse,
+        isEnded: log.exists && log.isEnded,
         useFiles: (_, work) => work(log.files),
       }),
       hashOf,

@@ -42,8 +42,9 @@ export const readLinksArea: Area = {
         why: 'A slow tab replaces a view with earlier rows.',
       },
       'withdrawal-leaves-no-marker': {
-        source: `if (answer.status !== 'withdrawn' && !(await this.#putAll([marker]))) {`,
-        replacement: `if (await this.#files.delete(names).then(() => false)) {`,
+        source: `if (answer.status !== 'withdrawn' && !(await this.#putAll([[marker, MARKER]]))) {`,
+        replacement: `if (await this.#files.delete(names).then(() => true)) return { status: 'withdrawn', tag: '' };
+          if (!answer) {`,
         why: 'A restored snapshot revives a withdrawn link.',
       },
     },
@@ -73,8 +74,8 @@ export const readLinksArea: Area = {
         why: 'A row from after a withdrawal is sealed for the former readers.',
       },
       'withdrawal-is-not-repeated': {
-        source: `const { links, version: highest } = await this.sendWithdrawals();`,
-        replacement: `const { links, version: highest } = await this.records.read();`,
+        source: `const { links, version: highest, requests } = await this.endings.repeat();`,
+        replacement: `const { links, version: highest, requests } = await this.records.read();`,
         why: 'An old folder revives a withdrawn link for good.',
       },
       'older-page-finishes-its-round': {

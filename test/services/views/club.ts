@@ -1,6 +1,7 @@
 // A club that shows its games to readers, and keeps their fees to itself.
 import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
+import { codeOf } from '../../../src/kit/errors.ts';
 import type { ViewAnswer } from '../../../src/runtime/vault/view-protocol.ts';
 import {
   collection,
@@ -52,6 +53,11 @@ export function openClub(
     options,
   );
   return { ring, games, shown };
+}
+
+export function errorsOf() {
+  const codes: unknown[] = [];
+  return { codes, onError: (error: unknown) => void codes.push(codeOf(error)) };
 }
 
 export type Club = ReturnType<typeof openClub>;

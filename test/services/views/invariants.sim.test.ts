@@ -296,7 +296,7 @@ describe('a withdrawal', () => {
 
       await bob.games.update('a', { title: 'Before' });
       await stall.stalled;
-      await bob.shown.withdraw();
+      expect(await codeOf(bob.shown.withdraw())).to.equal('unreachable');
       await bob.games.insert({ id: 'b', title: 'After' });
       isArmed = true;
       stall.resume();
@@ -376,7 +376,7 @@ describe('a page with a lower version', () => {
     'stops publishing, also in the middle of a round, and cannot make a link',
     inHome(async home => {
       const stall = stallAt('Stalled');
-      const old = await found(home, { ...stall, showsFees: true });
+      const old = await found(home, { ...stall, showsFees: true, onError: () => {} });
       const puts = recordPuts(home);
       await old.games.update('a', { title: 'Stalled', fee: 'HIDDEN' });
       await stall.stalled;

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import { codeOf as codeOfError } from '../../../src/kit/errors.ts';
 import { publish } from '../../../src/services/views/index.ts';
 import { codeOf, inHome, isRunner } from '../../runtime/vault/home.ts';
 import {
+  errorsOf,
   expectTitles,
   found,
   gamesOf,
@@ -12,11 +12,6 @@ import {
   SETTLE_MS,
   titlesOf,
 } from './club.ts';
-
-function errorsOf() {
-  const codes: unknown[] = [];
-  return { codes, onError: (error: unknown) => void codes.push(codeOfError(error)) };
-}
 
 describe('the publisher of a view', () => {
   it(
@@ -92,6 +87,18 @@ describe('the publisher of a view', () => {
         const { ring, games, secret } = await found(home, { offline });
         void games.update('a', { title: 'Last' });
         await ring.close();
+        expect(await titlesOf(await read(home, secret))).to.eql(['Last']);
+      }),
+    );
+
+    it(
+      `publishes the last edit before it is closed itself${offline ? ', from the outbox' : ''}`,
+      inHome(async home => {
+        const { games, shown, secret } = await found(home, { offline });
+        await home.sim.sleep(SETTLE_MS);
+        await games.update('a', { title: 'Later' });
+        void games.update('a', { title: 'Last' });
+        await shown.close();
         expect(await titlesOf(await read(home, secret))).to.eql(['Last']);
       }),
     );
@@ -177,7 +184,7 @@ describe('the publisher of a view', () => {
       home.sim.close(plain);
 
       const ring = await home.open({}, plain);
-      const results = [[], { games: {} }, { games: [1] }, { games: [{ id: 1, fee: undefined }] }];
+      const results = [[], { games: {} }, { games: [1] }, { games: [{ id: 1, fee: NaN }] }];
       for (const [at, result] of results.entries()) {
         const shown = publish(ring, `wrong ${at}`, () => result as never, errorsOf());
         expect(await codeOf(shown.link())).to.equal('invalid-argument');
@@ -189,7 +196,7 @@ describe('the publisher of a view', () => {
     'hides its pieces from the collector of files',
     inHome(async home => {
       const { ring } = await found(home);
-      expect(home.sim.vault.log.files.pieces.size).to.equal(3);
+      expect(home.sim.vault.log.files.pieces.size).to.equal(4);
       expect((await ring.vaultFiles!.list('')).names).to.eql([]);
     }),
   );

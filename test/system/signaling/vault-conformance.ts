@@ -397,10 +397,12 @@ export function describeStorage(name: string, newPlace: NewPlace): void {
       assert.deepEqual(await vaultOf(storage), {
         id: hashOf('home'),
         isInUse: true,
+        isEnded: false,
         ...OPEN_ACCESS,
       });
       await log.replace(NEXT, { isEnd: true, format: 2 });
       assert.equal((await vaultOf(storage))?.isInUse, false);
+      assert.equal((await vaultOf(storage))?.isEnded, true);
       assert.ok(storage.status.vaultBytes < 200);
       assert.equal(await storage.fault(), null);
     });

@@ -1,7 +1,9 @@
 // The route of published views, on a folder and on PostgreSQL.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtempSync } from 'node:fs';
-import { get } from 'node:http';
+import { createServer, get } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -29,6 +31,7 @@ const PLACE = {
   address: hashOf(OLD.token).slice(0, 8) + 'a'.repeat(32),
   shard: '00000000',
 };
+const LABEL = 'b'.repeat(32);
 const PIECE = A + A;
 const ROOT = temporaryFolder();
 const newFolder = (): string => mkdtempSync(join(ROOT, 'vaults-'));
@@ -43,7 +46,7 @@ async function start(t: TestContext, vaults: string, options: Partial<SignalingO
 }
 
 async function ask({ url }: Server, action: MemberAction, token = OLD.token): Promise<ViewAnswer> {
-  return (await new HttpLine(url).ask(PLACE, { ...action, token }, NEVER))!;
+  return (await new HttpLine(url).ask(PLACE, { ...action, token, label: LABEL }, NEVER))!;
 }
 
 async function put(
@@ -100,7 +103,7 @@ function describeViews(name: string, newPlace: () => Promise<string>): void {
         assert.equal(await put(server, 'a1', 'a2', large), 'shown');
         assert.equal(
           await metricOf(server, 'vault_file_bytes'),
-          large.length + 'a2  4'.length + 18 + 1,
+          large.length + 'a2  4'.length + 18 + 2,
         );
       } finally {
         await server.close();
@@ -191,6 +194,33 @@ function describeViews(name: string, newPlace: () => Promise<string>): void {
       assert.deepEqual(await read(server), { status: 'outdated', tag: 'a1', bytes: viewOf(1) });
       assert.equal(await put(server, 'a1', 'a3', viewOf(3, 300_000)), 'shown');
     });
+
+    it('are listed by their label, and can be withdrawn above a lowered quota', async t => {
+      const place = await newPlace();
+      const former = await startSignaling({ port: 0, vaults: place });
+      try {
+        await runnerAt(former);
+        await put(former, '', 'a1');
+      } finally {
+        await former.close();
+      }
+
+      const server = await start(t, place, { vaultFilesSize: 0 });
+      const list = async () =>
+        new TextDecoder().decode((await ask(server, { type: 'list' })).bytes);
+      assert.equal(await list(), PLACE.address);
+      assert.equal((await ask(server, { type: 'withdraw' })).status, 'withdrawn');
+      assert.deepEqual([(await read(server)).status, await list()], ['withdrawn', '']);
+      assert.equal(await metricOf(server, 'vault_file_bytes'), 1);
+    });
+
+    it('end when their vault is detached', async t => {
+      const server = await start(t, await newPlace());
+      const runner = await runnerAt(server);
+      await put(server, '', 'a1');
+      await runner.ask({ type: 'replace', record: NEXT, isEnd: true });
+      assert.equal((await read(server)).status, 'vault-detached');
+    });
   });
 }
 
@@ -228,7 +258,7 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
       const expected = { status: 'shown', tag: former, bytes: viewOf(hasFirstWon ? 1 : 2) };
       assert.deepEqual(await Promise.all(waiting), [expected, expected]);
     }
-    assert.equal((await sql(url, 'select from tabring_pieces')).length, 3);
+    assert.equal((await sql(url, 'select from tabring_pieces')).length, 4);
   });
 });
 
@@ -284,9 +314,17 @@ describe('the route of views', () => {
     const url = new HttpLine(server.url).urlOf(PLACE);
     const post = async (body: Uint8Array) =>
       (await fetch(url, { method: 'POST', body: body as never })).status;
-    const request = { type: 'put', token: OLD.token, former: '', tag: 'a1', bytes: viewOf(1) };
+    const request = {
+      type: 'put',
+      token: OLD.token,
+      label: LABEL,
+      former: '',
+      tag: 'a1',
+      bytes: viewOf(1),
+    };
     const changes = [
       { type: 'other' },
+      { label: '..' },
       { tag: '' },
       { tag: 'a b' },
       { token: 'text' },
@@ -301,6 +339,14 @@ describe('the route of views', () => {
     }
     assert.equal((await fetch(url, { method: 'PUT' })).status, 405);
     assert.equal((await read(server)).status, 'missing');
+  });
+
+  it('is not blamed alone for the answer of a captive portal', async t => {
+    const portal = createServer((_, response) => response.end('<h1>Log in</h1>'));
+    t.after(() => portal.close());
+    await once(portal.listen(0, '127.0.0.1'), 'listening');
+    const url = `http://127.0.0.1:${(portal.address() as AddressInfo).port}/signaling`;
+    await assert.rejects(read({ url }), { code: 'unsupported', message: /login page.*release/ });
   });
 
   it('leaves a folder that the server of 944252e0 opens, which says that it has no views', async t => {

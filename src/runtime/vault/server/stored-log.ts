@@ -30,8 +30,11 @@ export interface Generation {
 
 /** The pieces of a vault's files. A piece never changes, and outlasts all generations but an end record. */
 export interface StoredFiles {
-  /** Resolves when the piece survives a loss of power. An existing one stays as it is. Needs a log that is not ended. */
-  put(name: string, bytes: Uint8Array): Promise<void>;
+  /**
+   * Resolves when the piece survives a loss of power. An existing one stays as it is. Needs a log that is not ended. With
+   * `ignoresLimits` it never rejects with `full`, so the caller must bound such pieces.
+   */
+  put(name: string, bytes: Uint8Array, ignoresLimits?: boolean): Promise<void>;
   /** Null if there is no such piece. */
   get(name: string): Promise<Uint8Array | null>;
   /** The first `BLOB_NAME_COUNT_MAX` names behind `after`, sorted. `prefix` is empty, or that of one file. */

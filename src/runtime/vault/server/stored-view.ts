@@ -1,4 +1,4 @@
-import { VaultRefusal } from '../frames.ts';
+import { BLOB_NAME_COUNT_MAX, VaultRefusal } from '../frames.ts';
 import { VIEW_PIECES, type ViewAnswer } from '../view-protocol.ts';
 import type { StoredFiles } from './stored-log.ts';
 
@@ -25,7 +25,10 @@ const HEAD_TEXT = /^([\da-f]+) ([\da-f]{18}) ([1-4])$/;
 const READING_COUNT_MAX = 4;
 
 /** A piece cannot be empty. */
-const MARKER = new Uint8Array(1);
+export const MARKER: Uint8Array = new Uint8Array(1);
+
+/** A withdrawal that frees no room may exceed the limits until the vault has this many markers. */
+const SPARE_MARKER_COUNT = 64;
 
 /** What one listing has found. */
 type Found = {
@@ -42,6 +45,11 @@ export function epochPrefixOf(epoch: string): string {
   return VIEW_PIECES + epoch.slice(0, 4);
 }
 
+/** The first half of the names of one view's pieces. */
+export function viewPrefixOf(address: string): string {
+  return epochPrefixOf(address) + address.slice(-16);
+}
+
 /**
  * One view among the pieces of a vault's files. Several processes may change it at once.
  *
@@ -49,6 +57,7 @@ export function epochPrefixOf(epoch: string): string {
  * 1. The head with the highest serial counts, and its parts are durable before it. So a replacement is atomic.
  * 2. A piece never changes. So of two writers that have seen one serial, only one stores the next head.
  * 3. Marking a view as outdated only deletes. So it works when the quota is full.
+ * 4. The marker of a withdrawal is durable before the view is deleted. It may exceed the limits, because it replaces more.
  */
 export class StoredView {
   readonly #files: StoredFiles;
@@ -56,7 +65,7 @@ export class StoredView {
 
   constructor(files: StoredFiles, address: string) {
     this.#files = files;
-    this.#prefix = epochPrefixOf(address) + address.slice(-16);
+    this.#prefix = viewPrefixOf(address);
   }
 
   /** The status and the tag. */
@@ -76,10 +85,14 @@ export class StoredView {
     return { status: 'busy', tag: '' };
   }
 
-  /** `hash` is that of the bytes, in hex. A view that does not fit leaves the former one, marked as outdated. */
+  /**
+   * `hash` is that of the bytes, in hex. The pieces in `first` are stored before the view. A view that does not fit leaves
+   * the former one, marked as outdated.
+   */
   async replace(
     { former, tag, bytes }: { former: string; tag: string; bytes: Uint8Array },
     hash: string,
+    first: readonly [string, Uint8Array][],
   ): Promise<ViewAnswer> {
     const found = await this.#find();
     if (found.answer.status === 'withdrawn') return found.answer;
@@ -92,7 +105,7 @@ export class StoredView {
     const pieces = parts.map((name, at): [string, Uint8Array] => {
       return [name, bytes.subarray(at * PART_BYTES, (at + 1) * PART_BYTES)];
     });
-    if (!(await this.#putAll([...pieces, [this.#headOf(serial), head]]))) {
+    if (!(await this.#putAll([...first, ...pieces, [this.#headOf(serial), head]]))) {
       await this.#files.delete([this.#freshName, ...parts]);
       return { status: 'full', tag: '' };
     }
@@ -114,15 +127,21 @@ export class StoredView {
     return { status: 'outdated', tag: former };
   }
 
-  /** Leaves only a marker. The answer is `missing` if the quota has no room even for that. */
+  /** Leaves only a marker. The answer is `full` only if there is no view to delete, and the spare markers are used up. */
   async withdraw(): Promise<ViewAnswer> {
-    const marker: [string, Uint8Array] = [this.#headOf(WITHDRAWN_SERIAL), MARKER];
+    const marker = this.#headOf(WITHDRAWN_SERIAL);
     const { answer, names } = await this.#find();
-    if (answer.status !== 'withdrawn' && !(await this.#putAll([marker]))) {
-      await this.#files.delete(names);
-      await this.#putAll([marker]);
+    if (answer.status !== 'withdrawn' && !(await this.#putAll([[marker, MARKER]]))) {
+      if (names.length === 0 && !(await this.#hasSpareMarker())) return { status: 'full', tag: '' };
+      await this.#files.put(marker, MARKER, true);
     }
     return (await this.#tidy()).answer;
+  }
+
+  async #hasSpareMarker(): Promise<boolean> {
+    const names = await this.#files.list('', VIEW_PIECES.padEnd(64, '0'));
+    const markers = names.filter(name => name.endsWith(WITHDRAWN_SERIAL + HEAD_END));
+    return names.length < BLOB_NAME_COUNT_MAX && markers.length < SPARE_MARKER_COUNT;
   }
 
   get #freshName(): string {

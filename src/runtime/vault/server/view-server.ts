@@ -2,7 +2,6 @@ import { BLOB_NAME_COUNT_MAX, VaultRefusal } from '../frames.ts';
 import {
   EPOCH_CHARS,
   VIEW_PIECES,
-  type MemberAction,
   type MemberRequest,
   type ReaderRequest,
   type ViewAnswer,
@@ -11,6 +10,7 @@ import {
 import type { StoredFiles } from './stored-log.ts';
 import { epochPrefixOf, StoredView } from './stored-view.ts';
 import { ViewAudience } from './view-audience.ts';
+import { ViewList } from './view-list.ts';
 
 /** A vault as views need it. */
 export interface ViewVault {
@@ -19,6 +19,8 @@ export interface ViewVault {
   readonly isDeleted: boolean;
   /** Whether it has a log that is not ended. */
   readonly isInUse: boolean;
+  /** Whether its log is ended, because the members have detached it. */
+  readonly isEnded: boolean;
   useFiles<Result>(
     purpose: 'read' | 'write',
     work: (files: StoredFiles) => Promise<Result>,
@@ -67,15 +69,15 @@ export class ViewServer {
 
   /** Never rejects. */
   async ofMember(place: Place, request: MemberRequest): Promise<ViewAnswer> {
+    const purpose = request.type === 'look' || request.type === 'list' ? 'read' : 'write';
     const answer = await this.#inVault(place, async vault => {
       const token = this.#ports.hashOf(request.token);
       if (token !== vault.tokens.at(-1)) return { status: 'refused', tag: '' };
 
-      const purpose = request.type === 'look' ? 'read' : 'write';
       return vault.useFiles(purpose, files => this.#carryOut(files, place.address, request));
     });
 
-    if (request.type !== 'look') void this.#audiences.get(keyOf(place))?.look();
+    if (purpose === 'write') void this.#audiences.get(keyOf(place))?.look();
     return answer;
   }
 
@@ -101,19 +103,31 @@ export class ViewServer {
     }
   }
 
-  async #carryOut(files: StoredFiles, address: string, action: MemberAction): Promise<ViewAnswer> {
+  async #carryOut(files: StoredFiles, address: string, action: MemberRequest): Promise<ViewAnswer> {
     const view = new StoredView(files, address);
+    const list = new ViewList(files, address, action.label);
     switch (action.type) {
       case 'look':
         return view.look();
+      case 'list': {
+        const text = (await list.addresses()).join(' ');
+        return { status: 'shown', tag: '', bytes: new TextEncoder().encode(text) };
+      }
       case 'put':
         // The server may have stopped between a change of the secret and its `review`.
         if (action.former === '') await deleteEnded(files, address);
-        return view.replace(action, this.#ports.hashOf(action.bytes));
+        return view.replace(
+          action,
+          this.#ports.hashOf(action.bytes),
+          await list.piecesFor(address),
+        );
       case 'outdate':
         return view.outdate(action.former);
-      default:
-        return view.withdraw();
+      default: {
+        const answer = await view.withdraw();
+        if (answer.status === 'withdrawn') await list.remove(address);
+        return answer;
+      }
     }
   }
 
@@ -157,6 +171,7 @@ export class ViewServer {
       const at = vault?.tokens.findLastIndex(token => token.startsWith(epoch)) ?? -1;
       if (!vault || at < 0) return { status: 'missing', tag: '' };
       if (at < vault.tokens.length - 1) return { status: 'secret-changed', tag: '' };
+      if (vault.isEnded) return { status: 'vault-detached', tag: '' };
       return vault.isInUse ? await work(vault) : { status: 'missing', tag: '' };
     } catch (error) {
       this.#report(error);

@@ -17,6 +17,7 @@ const ERROR_TEXTS: Partial<Record<string, keyof typeof viewTexts>> = {
   withdrawn: 'view.withdrawn',
   'secret-changed': 'view.secretChanged',
   'vault-deleted': 'view.deleted',
+  'vault-detached': 'view.detached',
 };
 
 /**

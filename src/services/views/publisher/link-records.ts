@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { Tabring, TransactionPartition } from '../../../index.ts';
+import { toHex } from '../../../kit/bytes.ts';
 import { asUpkeep } from '../../../kit/transactions.ts';
 import { membershipOf } from '../../../kit/views.ts';
 import type { Bytes } from '../read-secret.ts';
@@ -11,6 +12,7 @@ import type { SigningKeys } from '../sealed-view.ts';
  *   NAME/k/SECRET   the key pair of a link
  *   NAME/w/SECRET   the link is withdrawn
  *   NAME/v/VERSION  a page of this version has published
+ *   NAME/r/ID       a page of a lower version asks for a round
  *
  * Each fact has an entry of its own, so a merge of two networks loses none. It may leave a view with two links.
  */
@@ -35,6 +37,8 @@ export interface Records {
   readonly withdrawn: readonly string[];
   /** The highest version that has published. */
   readonly version: number;
+  /** The ids of the open requests of pages with a lower version. */
+  readonly requests: readonly string[];
 }
 
 type Found = Records & { readonly lastSerial: number; readonly sortKeys: readonly string[] };
@@ -93,11 +97,29 @@ export class LinkRecords {
     });
   }
 
+  /** Replaces all open requests by a new one, and resolves to its id. */
+  async request(): Promise<string> {
+    const id = toHex(this.#ring.environment.randomBytes(new Uint8Array(8)));
+    await this.#change((partition, found) => {
+      for (const former of found.requests) partition.delete(this.#keyOf('r', former));
+      partition.put(this.#keyOf('r', id), true);
+    });
+    return id;
+  }
+
+  /** Deletes these requests. */
+  async answer(ids: readonly string[]): Promise<void> {
+    if (ids.length === 0) return;
+    await this.#change(partition => {
+      for (const id of ids) partition.delete(this.#keyOf('r', id));
+    });
+  }
+
   get #keyId(): string {
     return membershipOf(this.#ring)?.keyId ?? '';
   }
 
-  #keyOf(kind: 'k' | 'w' | 'v', id: string | number): string {
+  #keyOf(kind: 'k' | 'w' | 'v' | 'r', id: string | number): string {
     return `${this.#prefix}${kind}/${id}`;
   }
 
@@ -131,10 +153,12 @@ export class LinkRecords {
     const keyId = this.#keyId;
     const links: Link[] = [];
     const ended: { secret: string; serial: number }[] = [];
+    const requests: string[] = [];
     let version = 0;
     for (const [sortKey, value] of entries) {
       const [, kind, id = ''] = sortKey.split('/');
       if (kind === 'v') version = Math.max(version, Number(id) || 0);
+      if (kind === 'r') requests.push(id);
       if (kind === 'k' && v.is(keysEntry, value) && value.keyId === keyId) {
         links.push({ secret: id, publicKey: value.publicKey, privateKey: value.privateKey });
       }
@@ -149,6 +173,7 @@ export class LinkRecords {
       links: links.filter(({ secret }) => !withdrawn.includes(secret)),
       withdrawn,
       version,
+      requests,
       lastSerial: ended.at(-1)?.serial ?? 0,
       sortKeys: entries.map(([sortKey]) => sortKey),
     };

@@ -16,7 +16,7 @@ export type PublishedRows = Readonly<Record<string, readonly object[]>>;
 
 /** Options of `publish`. */
 export interface PublishOptions extends BackgroundOptions {
-  /** Raise it when the function shows less. Pages with a lower version then stop publishing. Default 0. */
+  /** Raise it whenever the function changes. Pages with a lower version then stop publishing. Default 0. */
   readonly version?: number | undefined;
 }
 
@@ -81,7 +81,7 @@ export class Publication extends Resource {
     sharedByRing.set(ring, all.set(name, this.#shared));
   }
 
-  /** Why this tab's last attempt to publish has failed; null if it has not. */
+  /** Why this tab's last attempt to publish has failed; null if it has not. It is `outdated` if its `version` is too low. */
   get error(): ViewError | null {
     return this.#shared.publisher.error;
   }
@@ -95,14 +95,15 @@ export class Publication extends Resource {
   }
 
   /**
-   * Ends the link for good, and deletes the view from the server. The next `link` makes another one. If it rejects with
-   * `unreachable`, no later row is published, and a member's page deletes the view when the server answers.
+   * Ends all links of this view for good, and resolves when the server has deleted their rows. The next `link` makes another
+   * one. After a rejection the link may still work. With `unreachable`, `store-full` or `timeout`, this page keeps trying
+   * while it is open, and publishes nothing until it has succeeded.
    */
   withdraw(options: WaitOptions = {}): Promise<void> {
     return this.#call('withdraw', options, publisher => publisher.withdraw());
   }
 
-  /** Publishes what has changed, and then stops publishing in this page. The link stays. */
+  /** Publishes the page's last edits, and then stops publishing in this page. The link stays. */
   close(): Closing {
     this.#closed ??= closing(this.#ring.environment, this.#release());
     return this.#closed;
@@ -111,7 +112,7 @@ export class Publication extends Resource {
   async #release(): Promise<void> {
     const shared = this.#shared;
     shared.userCount -= 1;
-    if (shared.userCount === 0) await shared.publisher.flush();
+    if (shared.userCount === 0) await shared.publisher.flushEdits();
     if (shared.userCount === 0) shared.publisher.stop(closedError());
   }
 

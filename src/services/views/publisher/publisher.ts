@@ -8,7 +8,7 @@ import { onAbort, withTimeout } from '../../../kit/waiting.ts';
 import { writesEnded, writesOf } from '../../../kit/writes.ts';
 import { ReadLinkError } from '../errors.ts';
 import type { Link } from './link-records.ts';
-import { ViewWriter, type Declaration } from './view-writer.ts';
+import { ViewWriter, type Declaration, type RoundKind } from './view-writer.ts';
 
 /** The least pause between two rounds. */
 const PAUSE_MS = 1_000;
@@ -24,6 +24,9 @@ const RETRY_MS_MAX = 60_000;
 
 /** A page that ends waits this long for its last round. */
 const LAST_ROUND_MS = 3_000;
+
+/** A publication that closes waits this long for the page's edits. */
+const LAST_EDITS_MS = 10_000;
 
 /** One call of `link` makes at most this many. */
 const LINK_COUNT_MAX = 3;
@@ -72,7 +75,9 @@ export class Publisher {
       onAbort(left, () => this.stop(left.reason)),
     ];
     onAbort(this.stopped, () => stops.forEach(stop => stop()));
-    if (declaration.version > 0) this.#onStale();
+
+    // Without records too: the version must be raised, and the server may have a link that the ring has lost.
+    if (declaration.version > 0 || ring.vaultFiles?.isOpen) this.#onStale();
   }
 
   get stopped(): AbortSignal {
@@ -82,7 +87,7 @@ export class Publisher {
   declare(declaration: Declaration & { readonly reporter: Reporter }): void {
     const isRaised = declaration.version > this.#declaration.version;
     this.#declaration = declaration;
-    if (this.#writer.isPublishing || isRaised) this.#onStale();
+    if (this.#writer.hasLink || isRaised) this.#onStale();
   }
 
   async link(signal: AbortSignal): Promise<string> {
@@ -90,24 +95,43 @@ export class Publisher {
     for (let count = 0; count < LINK_COUNT_MAX; count++) {
       signal.throwIfAborted();
       await this.#writer.addLink(this.#declaration.version);
-      const [link] = (await this.#round(false)) ?? [];
+      const [link] = (await this.#round('eager')) ?? [];
       if (link) return link.secret;
     }
     throw new ReadLinkError('withdrawn', 'each new link was withdrawn before it was published');
   }
 
   async withdraw(): Promise<void> {
-    await this.#writer.records.withdraw();
-    await this.#writer.sendWithdrawals();
+    try {
+      await this.#writer.endings.withdraw();
+    } catch (error) {
+      this.#onStale(); // Each round first completes the withdrawal.
+      throw error;
+    }
+  }
+
+  /** Like `flush`, but first waits for the page's writes and its outbox, while the network answers. */
+  async flushEdits(): Promise<void> {
+    const writes = writesOf(this.#ring);
+    if (!writes || !this.#mayPublish) return;
+
+    const commit = async (): Promise<void> => {
+      await Promise.all(writes.ends);
+      await Promise.all(writes.ends); // An edit that is saved only in memory is followed by its commit.
+      await writes.unsent?.sent(true);
+    };
+    const wait = { timeoutMs: LAST_EDITS_MS };
+    // After the timeout, what is committed so far is published.
+    await withTimeout(this.#environment, wait, ReadLinkError, commit).catch(() => {});
+    await this.flush();
   }
 
   /** Publishes without a pause, as far as the server answers. Never rejects. */
   async flush(): Promise<void> {
-    const mayHaveLink = this.#writer.isPublishing || this.#isDue || this.#isInRound;
-    if (!mayHaveLink || !this.#ring.vaultFiles?.isOpen) return;
+    if (!this.#mayPublish) return;
 
     const wait = { timeoutMs: LAST_ROUND_MS };
-    await withTimeout(this.#environment, wait, ReadLinkError, () => this.#round(false)).catch(
+    await withTimeout(this.#environment, wait, ReadLinkError, () => this.#round('last')).catch(
       (error: unknown) => this.#report(error),
     );
   }
@@ -116,6 +140,11 @@ export class Publisher {
     this.#stopped.abort(reason);
     this.#cancelRound?.();
     this.#writer.rest();
+  }
+
+  get #mayPublish(): boolean {
+    const mayHaveLink = this.#writer.hasLink || this.#isDue || this.#isInRound;
+    return mayHaveLink && (this.#ring.vaultFiles?.isOpen ?? false);
   }
 
   readonly #onStale = (): void => {
@@ -132,11 +161,11 @@ export class Publisher {
     const yieldMs = isRunner ? 0 : YIELD_MS * (1 + environment.random() / 2);
     const delayMs = Math.max(yieldMs, this.#pausedUntilMs - environment.now());
     this.#cancelRound = environment.after(delayMs, () => {
-      this.#round(!isRunner).catch((error: unknown) => this.#report(error));
+      this.#round(isRunner ? 'eager' : 'yielding').catch((error: unknown) => this.#report(error));
     });
   }
 
-  #round(mayYield: boolean): Promise<readonly Link[] | null> {
+  #round(kind: RoundKind): Promise<readonly Link[] | null> {
     const run = async (): Promise<readonly Link[] | null> => {
       this.#cancelRound?.();
       this.#cancelRound = null;
@@ -146,7 +175,7 @@ export class Publisher {
 
       let retryMs = 0;
       try {
-        const links = await this.#writer.round(this.#declaration, mayYield);
+        const links = await this.#writer.round(this.#declaration, kind);
         if (links) this.#onSuccess();
         else this.#isDue = true;
         return links;
@@ -196,7 +225,7 @@ export class Publisher {
     return this.#ring.on('ringchange', () => {
       const isBack = isOpen() && !wasOpen;
       wasOpen = isOpen();
-      if (!isBack || this.#pausedUntilMs === -Infinity) return;
+      if (!isBack) return;
 
       this.#writer.onServerBack();
       this.#pausedUntilMs = this.#environment.now();
@@ -213,7 +242,8 @@ export class Publisher {
 
     const flush = (): Promise<void> => this.flush();
     const onVisibility = (): void => {
-      const hasNews = this.#isDue || writes.ends.size > 0 || writes.unsent?.has(true);
+      const isBehind = this.#isDue || this.#writer.isWaiting;
+      const hasNews = isBehind || writes.ends.size > 0 || writes.unsent?.has(true);
       if (document.hidden && hasNews) void writesEnded(writes);
     };
     const page = simulatedViewLines.has(this.#ring) ? undefined : globalThis.document;

@@ -19,6 +19,7 @@ const ENDINGS = {
   'secret-changed':
     "this link has ended, because the group's secret has been changed: ask for a new one",
   'vault-deleted': 'this link has ended, because the group has been deleted',
+  'vault-detached': 'this link has ended, because the group has taken its data off the server',
 };
 
 /**
@@ -35,7 +36,7 @@ export interface ViewState {
   readonly status: ViewStatus;
   /** When the rows were published, by the clock of that member; null while there are none. */
   readonly publishedAtMs: number | null;
-  /** Whether the members have later rows that do not fit on the server. */
+  /** Whether the members may have later rows, which they could not publish. */
   readonly isOutdated: boolean;
   /** Why the view is offline or has ended; null otherwise. */
   readonly error: ViewError | null;
@@ -47,6 +48,10 @@ export const CONNECTING: ViewState = {
   isOutdated: false,
   error: null,
 };
+
+function isEnding(status: string): status is keyof typeof ENDINGS {
+  return Object.hasOwn(ENDINGS, status);
+}
 
 /** Follows one view at its server, and keeps the latest content that a member has signed. */
 export class ViewFeed {
@@ -157,7 +162,7 @@ export class ViewFeed {
   async #take(access: ReadAccess, answer: ViewAnswer): Promise<void> {
     const { status, bytes } = answer;
     const mark = markOf(answer);
-    if (status === 'withdrawn' || status === 'secret-changed' || status === 'vault-deleted') {
+    if (isEnding(status)) {
       this.#save(access, null);
       return this.#end(new ReadLinkError(status, ENDINGS[status]));
     }

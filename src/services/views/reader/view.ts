@@ -34,8 +34,8 @@ export interface OpenViewOptions extends ViewOptions, WaitOptions {}
  * Opens a published view, on which `collection` and `live` work as on a ring. It resolves as soon as there are rows: from
  * this browser's copy, or after one request. It loads no code of the ring.
  *
- * @throws ReadLinkError `secret-damaged`, `withdrawn`, `secret-changed`, `vault-deleted`, `not-found`, `invalid-view`,
- *   `unsupported`; `unreachable` after 10 s without an answer, or `timeout` if you pass `timeoutMs`.
+ * @throws ReadLinkError `secret-damaged`, `withdrawn`, `secret-changed`, `vault-deleted`, `vault-detached`, `not-found`,
+ *   `invalid-view`, `unsupported`; `unreachable` after 10 s without an answer, or `timeout` if you pass `timeoutMs`.
  */
 export async function openView(options: OpenViewOptions): Promise<View> {
   const { signaling } = checks.object('options', options);

@@ -23,6 +23,7 @@ const FILES = {
     ${linking}
     window.hide = () => { ${hiding} return games.update(1, { rival: 'United' }); };
     window.withdraw = async () => { ${withdrawing} };
+    window.relink = () => shown.link();
     window.link = link;`,
   'read.html': pageOf('read.js'),
   'read.js': reading!,
@@ -64,5 +65,13 @@ it('the guide to read links publishes, reads and withdraws', async () => {
     await withReact.getByText('United').waitFor();
     await member.evaluate('withdraw()');
     await withReact.getByText('this link has been withdrawn').waitFor();
+
+    // A replacement link that is pasted into the same tab changes only the fragment.
+    const next = String(await member.evaluate('relink()'));
+    await withElement.getByText('This link has been withdrawn.').waitFor();
+    await plain.getByText('United').waitFor({ state: 'detached' });
+    for (const page of [plain, withElement]) await page.evaluate(`location.hash = '${next}'`);
+    await plain.getByText('Sunday: United').waitFor();
+    await withElement.getByText('This link can only read.').waitFor();
   });
 });
