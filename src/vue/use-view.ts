@@ -11,7 +11,7 @@ export interface ViewRefs {
   readonly status: Readonly<Ref<ViewStatus>>;
   /** When the rows were published, by the clock of that member; null while there are none. */
   readonly publishedAtMs: Readonly<Ref<number | null>>;
-  /** Whether the members have later rows that do not fit on the server. */
+  /** Whether the members may have later rows, which they could not publish. */
   readonly isOutdated: Readonly<Ref<boolean>>;
   /** Why the view is offline or has ended; null otherwise. */
   readonly error: Readonly<Ref<ViewError | null>>;

@@ -18,7 +18,7 @@ const LABEL_CHARS = 32;
 const ADDRESS = /[\da-f]{40}/g;
 
 /** A refused token counts as `unreachable`, because the ring is about to hear why. */
-const REFUSALS = ['busy', 'refused', 'secret-changed', 'vault-deleted'];
+const REFUSALS = /* @__PURE__ */ new Set(['busy', 'refused', 'secret-changed', 'vault-deleted']);
 
 /** A member's requests about the links of one view. All reject with `unreachable` or `unsupported`. */
 export class ServerCalls {
@@ -50,7 +50,7 @@ export class ServerCalls {
 
     const asking = line.ask(place, { ...action, label, token: membership.token }, this.#stopped);
     const answer = await unlessAborted(asking, this.#stopped, reason => reason);
-    if (!answer || REFUSALS.includes(answer.status)) throw unreachable();
+    if (!answer || REFUSALS.has(answer.status)) throw unreachable();
     return answer;
   }
 
