@@ -1,4 +1,5 @@
 import type { Environment } from '../index.ts';
+import { isFrozen, watchFreezing } from '../runtime/lifecycle/freezing.ts';
 import { heldLocks, waitForLock } from './locks.ts';
 import { isPhone } from './phone.ts';
 import { onAbort, sleep } from './waiting.ts';
@@ -50,10 +51,13 @@ export class WatchedLock {
     this.#callName = `${name}/holder`;
     this.#environment = environment;
     this.#options = options;
+
+    // A frozen page still gets calls, but its work stands still. So it must not answer.
+    watchFreezing();
     this.#channel = new BroadcastChannel(this.#callName);
     this.#channel.onmessage = ({ data }) => {
       if (data === 'pong') this.#silentCount = 0;
-      else if (this.#isHeld) this.#channel.postMessage('pong');
+      else if (this.#isHeld && !isFrozen()) this.#channel.postMessage('pong');
     };
   }
 

@@ -80,7 +80,7 @@ export class Siblings {
   }
 
   #nameOfOwn(peer: PeerId): string {
-    return `tabring/own/${this.#network}/${peer}`;
+    return ownPrefixOf(this.#network) + peer;
   }
 
   #hold(name: string): () => void {
@@ -200,6 +200,19 @@ export function announceStore(network: string, peer: PeerId): void {
   const channel = openPageChannel(nameOfChannel(network));
   channel?.postMessage({ type: 'sibling.here', peer } satisfies SiblingMessage);
   channel?.close();
+}
+
+/** Whether a page of this browser, even a suspended one, is in a session with a store of the network. */
+export async function hasPageInSession(locks: LockManager, network: string): Promise<boolean> {
+  const prefix = ownPrefixOf(network);
+  const held = await heldLocks(locks);
+  return held.some(
+    ({ name = '' }) => name.startsWith(prefix) && isPeerIdOfStore(name.slice(prefix.length)),
+  );
+}
+
+function ownPrefixOf(network: string): string {
+  return `tabring/own/${network}/`;
 }
 
 function nameOfChannel(network: string): string {

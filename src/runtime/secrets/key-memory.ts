@@ -20,7 +20,7 @@ export interface KeyMemory {
 
 /** In local storage, where `Tabring.forget` deletes it after the stores. Setting it throws `store-failed` or `store-full`. */
 export function pageKeyMemory(network: string): KeyMemory {
-  const name = `${storagePrefixOf(network)}keys`;
+  const name = keyMemoryNameOf(network);
   return {
     get remembered() {
       return tryStorage(() =>
@@ -35,6 +35,10 @@ export function pageKeyMemory(network: string): KeyMemory {
       }
     },
   };
+}
+
+export function keyMemoryNameOf(network: string): string {
+  return `${storagePrefixOf(network)}keys`;
 }
 
 /** `unproven`: only the vault can tell whether the key may open the stores. */

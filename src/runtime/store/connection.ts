@@ -1,3 +1,7 @@
+import { watchFreezing } from '../lifecycle/freezing.ts';
+import { withinDeadline } from './deadline.ts';
+import { runUnfrozen } from './unfrozen.ts';
+
 /**
  * Whether the connection is closed, or has lost the browser's storage process. iOS does both to a page in the background,
  * and fires no `close` event.
@@ -38,11 +42,13 @@ export class Connection<Database extends { close(): void }> {
   /** `open` must reject once the owner has ended, because it would create a deleted database again. */
   constructor(open: () => Promise<Database>) {
     this.#open = open;
+    watchFreezing();
   }
 
   /**
    * See `reopening`. Calls begin in their order. `mayRepeat` tells whether work that has lost its connection has had no
-   * effect. Work is one transaction, so it also runs once more after the browser has timed it out.
+   * effect. Work is one transaction, so it also runs once more after the browser has timed it out, and
+   * after a freeze of the page has aborted it (`runUnfrozen`).
    */
   async use<T>(work: (database: Database) => Promise<T>, mayRepeat = () => true): Promise<T> {
     const opening = this.#connect();
@@ -52,9 +58,9 @@ export class Connection<Database extends { close(): void }> {
       return this.#connect();
     };
     const run = (database: Database): Promise<T> =>
-      work(database).catch((error: unknown) => {
+      runUnfrozen(database, work).catch((error: unknown) => {
         if (!isTimedOut(error)) throw error;
-        return work(database);
+        return runUnfrozen(database, work);
       });
     return reopening(await opening, reopen, run);
   }
@@ -65,7 +71,9 @@ export class Connection<Database extends { close(): void }> {
   }
 
   #connect(): Promise<Database> {
-    const opening = (this.#opening ??= this.#open());
+    // The opening waits behind a deletion of the database, and a suspended tab can block that.
+    this.#opening ??= withinDeadline('opening a database', this.#open(), late => late.close());
+    const opening = this.#opening;
     // The callers get the error, and the next one tries again.
     opening.catch(() => {
       if (this.#opening === opening) this.close();

@@ -1,9 +1,12 @@
-import { deleteDB } from 'idb';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
+import { whenAborted } from '../abort.ts';
+import { hasPageInSession } from '../lifecycle/siblings.ts';
 import { pageLocks, waitForLock } from '../page-locks.ts';
 import { browserKey } from '../page-profile.ts';
+import { keyMemoryNameOf } from '../secrets/key-memory.ts';
 import { withinDeadline } from './deadline.ts';
+import { Deletions } from './deletions.ts';
 import { announceForget, forgetNameOf } from './forget-notice.ts';
 import { deleteLayerStorage, storagePrefixOf } from './layer-storage.ts';
 import { noteLogout } from './logouts.ts';
@@ -21,6 +24,9 @@ import { runningClock } from '../running-clock.ts';
  */
 const RELEASE_MS = 7_000;
 
+/** A tab that has still not left by this time is suspended. It blocks the deletions, so the wait for them ends. */
+const BLOCKED_MS = 10_000;
+
 /** How long a call waits for the lock of `forget`. A tab that runs has usually finished by then. */
 const TURN_MS = 10_000;
 
@@ -37,14 +43,15 @@ export async function forgetNetwork(network: string, isForced: boolean): Promise
   const locks = pageLocks();
   const forget = async (): Promise<void> => {
     if (locks && !isForced) await checkOutbox(network);
-    const patience = runningClock.timeout(RELEASE_MS);
-    await announceForget(network);
+
+    const left = announceForget(network);
     // A page without Web Locks has no stores on disk.
-    if (locks) await deleteStores(locks, network, patience);
-    if (locks) await deleteLayerStorage(network);
+    const failures = locks ? await deleteAll(locks, network, left) : await left.then(() => []);
+
     clearFormer(network);
-    clearLocalStorage(network);
+    clearLocalStorage(network, { mayHaveStores: failures.length > 0 });
     noteLogout(network, { isOwn: true });
+    if (failures.length > 0) throw failures[0];
   };
   try {
     await (locks ? forgetInTurn(locks, network, forget) : forget());
@@ -84,6 +91,21 @@ async function forgetInTurn(
   }
 }
 
+/**
+ * Removes the notes of a tab that has left for the logout of this time. A tab that was suspended may have written to local
+ * storage after `forget` had cleared it. It clears that again, unless a later login has made a store. Never rejects.
+ */
+export async function clearAfterLeaving(network: string, atMs: number): Promise<void> {
+  clearFormer(network);
+
+  const isLate = Date.now() - atMs >= RELEASE_MS;
+  if (!isLate || isStorageRefused()) return;
+
+  const stores = await listStores(network).catch(() => null); // Then a login cannot be ruled out.
+  // A login may be creating its store right now.
+  if (stores?.length === 0) clearLocalStorage(network, { mayHaveStores: true });
+}
+
 /** The number of pending actions. Rejects with `TabringError` `store-failed`. */
 export async function countUnsent(network: string): Promise<number> {
   if (isStorageRefused() || !pageLocks()) return 0; // Such a page keeps no outbox on disk.
@@ -111,17 +133,50 @@ function isStorageRefused(): boolean {
   }
 }
 
-/** Repeats until no store is left: a tab that was joining or continuing alone may have created another meanwhile. */
-async function deleteStores(
+/** Deletes all databases and files, and resolves to the failures. `left` resolves when this page's rings have left. */
+async function deleteAll(
   locks: LockManager,
   network: string,
-  patience: AbortSignal,
-): Promise<void> {
+  left: Promise<void>,
+): Promise<unknown[]> {
+  const patience = runningClock.timeout(RELEASE_MS);
+  const blocked = new AbortController();
+  const deletions = new Deletions(blocked.signal);
+  await left;
+
+  const cancelCheck = runningClock.after(BLOCKED_MS, () => {
+    void hasPageInSession(locks, network).then(isOpen => isOpen && blocked.abort(blockedError()));
+  });
+
+  // The tabs need their other data until they have released their stores, or have lost them.
+  const stores = deletions.attempt(deleteStores(locks, network, { patience, deletions }));
+  await Promise.race([stores, whenAborted(patience)]);
+  await Promise.all([stores, deleteLayerStorage(network, deletions)]);
+
+  cancelCheck();
+  return deletions.failures;
+}
+
+function blockedError(): TabringError {
+  return new TabringError(
+    'store-failed',
+    "the data is not removed yet, because another tab of this browser does not react: the browser deletes the network's databases when that tab wakes up or closes",
+  );
+}
+
+interface Removal {
+  /** Fires when the tabs have had their time to release the stores. */
+  readonly patience: AbortSignal;
+  readonly deletions: Deletions;
+}
+
+/** Repeats until no store is left: a tab that was joining or continuing alone may have created another meanwhile. */
+async function deleteStores(locks: LockManager, network: string, removal: Removal): Promise<void> {
   const deleted = new Set<PeerId>();
   for (;;) {
     const peers = (await findStores(locks, network)).filter(peer => !deleted.has(peer));
     if (peers.length === 0) return;
-    await Promise.all(peers.map(peer => deleteStore(locks, storeNameOf(network, peer), patience)));
+    await Promise.all(peers.map(peer => deleteStore(locks, storeNameOf(network, peer), removal)));
     for (const peer of peers) deleted.add(peer);
   }
 }
@@ -134,8 +189,12 @@ async function findStores(locks: LockManager, network: string): Promise<PeerId[]
 }
 
 /** Deletes a store under its lock, so that no tab takes the deletion for an eviction and joins as a new peer. */
-async function deleteStore(locks: LockManager, name: string, patience: AbortSignal): Promise<void> {
-  const remove = (): Promise<void> => withinDeadline('deleting a store', deleteDB(name));
+async function deleteStore(
+  locks: LockManager,
+  name: string,
+  { patience, deletions }: Removal,
+): Promise<void> {
+  const remove = (): Promise<void> => deletions.deleteDatabase(name);
   try {
     await locks.request(name, { signal: patience }, remove);
   } catch (error) {
@@ -144,13 +203,19 @@ async function deleteStore(locks: LockManager, name: string, patience: AbortSign
   }
 }
 
-/** Removes the browser's id, its marks, the keys of layers, and the list of stores of browsers that cannot list them. */
-function clearLocalStorage(network: string): void {
+/**
+ * Removes the browser's id, its marks, the keys of layers, and the list of stores of browsers that cannot list them.
+ * If stores may be left, it keeps what a second call needs to find them, and what says who may open them.
+ */
+function clearLocalStorage(network: string, { mayHaveStores }: { mayHaveStores: boolean }): void {
   for (const key of Object.keys(localStorage)) {
     const isAside = /^tabring\/aside\/[^/]+\/(.*)$/s.exec(key)?.[1] === network;
     const isStore = peerOfStoreName(key, network) !== null;
+    const isAboutStores = isAside || isStore || key === keyMemoryNameOf(network);
+    if (isAboutStores && mayHaveStores) continue;
+
     const isOwn = [browserKey, holdersKey, offlineNameOf].some(keyOf => key === keyOf(network));
     const isOfLayer = key.startsWith(storagePrefixOf(network));
-    if (isAside || isStore || isOwn || isOfLayer) localStorage.removeItem(key);
+    if (isAboutStores || isOwn || isOfLayer) localStorage.removeItem(key);
   }
 }

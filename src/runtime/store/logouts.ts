@@ -1,5 +1,6 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import { openPageChannel } from '../page-channel.ts';
+import { postStoredNotice, watchStoredNotices } from '../stored-notice.ts';
 
 /*
  * The logouts that have happened while this page was open. A hook or an element joins whenever it is mounted, and the
@@ -64,23 +65,35 @@ export function watchLogouts(): void {
   const page = registry();
   if (page.channel || typeof document === 'undefined') return;
 
+  // A notice is the logout's time, a space, and the network. It comes by two ways, and a new login may lie between them.
+  const heard = new Set<string>();
+  const hear = (notice: unknown): void => {
+    if (typeof notice !== 'string' || heard.has(notice)) return;
+    heard.add(notice);
+    noteLogout(notice.slice(notice.indexOf(' ') + 1));
+  };
+
   page.channel = openPageChannel(CHANNEL_NAME);
-  page.channel?.addEventListener('message', ({ data }: MessageEvent<unknown>) => {
-    if (typeof data === 'string') noteLogout(data);
-  });
+  if (!page.channel) return;
+
+  page.channel.addEventListener('message', ({ data }: MessageEvent<unknown>) => hear(data));
+  watchStoredNotices(CHANNEL_NAME, hear);
   // Node has a `document` in tests with jsdom, and an open channel would keep its process alive.
-  (page.channel as { unref?(): void } | null)?.unref?.();
+  (page.channel as { unref?(): void }).unref?.();
 }
 
 /** Notes the beginning of a logout in all pages of this browser. */
 export function announceLogout(network: string): void {
   noteLogout(network);
+  const notice = `${Date.now()} ${network}`;
 
   // A channel does not get its own messages, so this page does not take the logout for another page's.
   const watched = registry().channel;
   const channel = watched ?? openPageChannel(CHANNEL_NAME);
-  channel?.postMessage(network);
+  channel?.postMessage(notice);
   if (!watched) channel?.close();
+
+  postStoredNotice(CHANNEL_NAME, notice);
 }
 
 /** Marks the join with this signal as one that components have begun. */

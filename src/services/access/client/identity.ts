@@ -1,10 +1,13 @@
 import { deleteDB, openDB, type IDBPDatabase } from 'idb';
+import { Connection, withinDeadline } from '../../../kit/connection.ts';
 import { messageOf } from '../../../kit/errors.ts';
+import { postStoredNotice, watchStoredNotices } from '../../../kit/stored-notice.ts';
 import type { MemoryRecords } from '../../collections/remote/client-side.ts';
 import { AccessError, checks } from '../errors.ts';
 import type { User } from '../protocol/levels.ts';
 import { CURVE } from '../protocol/proof.ts';
 
+/** The outbox's database has the same store and version. */
 const STORE = 'records';
 
 /** A device's key, and the place of what it keeps. */
@@ -76,30 +79,56 @@ export async function storedIdentity(network: string, device: string): Promise<I
       const channel = new BroadcastChannel(name);
       channel.postMessage(null);
       channel.close();
-      // The outbox first: a new identity must never send the actions of the former one.
-      await deleteDB(`${storagePrefix}offline`)
-        .then(() => deleteDB(name))
-        .catch(failed);
+      postStoredNotice(name, String(Date.now()));
+
+      await withinDeadline('deleting the data', deleteDevice(storagePrefix)).catch(failed);
     },
     onForgotten(listener) {
       const channel = new BroadcastChannel(name);
       channel.onmessage = listener;
-      return () => channel.close();
+
+      const sinceMs = Date.now();
+      const stopStored = watchStoredNotices(name, text => {
+        // A late notice must not end a client that has connected after the logout.
+        if (Number(text) >= sinceMs) listener();
+      });
+      return () => {
+        channel.close();
+        stopStored();
+      };
     },
   };
+}
+
+/**
+ * A new identity must never send the actions of the former one, so the key outlasts the outbox's content. A suspended tab
+ * blocks the deletion of the outbox, but not a write. So the outbox is emptied first, and the key need not wait for that tab.
+ */
+async function deleteDevice(storagePrefix: string): Promise<void> {
+  const outbox = `${storagePrefix}offline`;
+  const isEmptied = await withDatabase(outbox, database => database.clear(STORE)).then(
+    () => true,
+    () => false, // A full or damaged database can still be deleted.
+  );
+
+  const outboxDeleted = deleteDB(outbox);
+  if (!isEmptied) await outboxDeleted;
+  await Promise.all([outboxDeleted, deleteDB(`${storagePrefix}identity`)]);
 }
 
 async function withDatabase<T>(
   name: string,
   work: (database: IDBPDatabase) => Promise<T>,
 ): Promise<T> {
+  const connection = new Connection(() =>
+    openDB(name, 1, { upgrade: opened => void opened.createObjectStore(STORE) }),
+  );
   try {
-    const database = await openDB(name, 1, {
-      upgrade: opened => void opened.createObjectStore(STORE),
-    });
-    return await work(database).finally(() => database.close());
+    return await connection.use(work);
   } catch (cause) {
     return failed(cause);
+  } finally {
+    connection.close();
   }
 }
 

@@ -1,3 +1,4 @@
+import { codeOf, messageOf } from '../../../kit/errors.ts';
 import { FilesError } from '../errors.ts';
 
 export function noSpace(neededBytes: number, availableBytes: number): FilesError {
@@ -25,8 +26,8 @@ export function isNamed(error: unknown, name: string): boolean {
 
 /** Maps an error of the browser's storage to a `FilesError`. Other errors are returned as they are. */
 export function fromBrowser(cause: unknown): unknown {
-  if (!(cause instanceof DOMException)) return cause;
+  if (!(cause instanceof DOMException) && codeOf(cause) !== 'store-failed') return cause;
   return isNamed(cause, 'QuotaExceededError')
     ? new FilesError('no-space', "the browser's storage is full", { cause })
-    : new FilesError('disk-failed', `the browser's storage failed: ${cause.message}`, { cause });
+    : new FilesError('disk-failed', `the browser's storage failed: ${messageOf(cause)}`, { cause });
 }

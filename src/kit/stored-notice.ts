@@ -1,0 +1,1 @@
+export { postStoredNotice, watchStoredNotices } from '../runtime/stored-notice.ts';
