@@ -23,10 +23,9 @@ export async function deleteLayerStorage(network: string, deletions: Deletions):
 }
 
 async function deleteDatabases(prefix: string, deletions: Deletions): Promise<void> {
-  const listing = indexedDB.databases?.();
-  const databases = listing
-    ? await withinDeadline('listing the databases', listing)
-    : LAYERS.map(name => ({ name: prefix + name }));
+  const listing = Promise.resolve(indexedDB.databases?.());
+  const listed = await withinDeadline('listing the databases', listing);
+  const databases = listed ?? LAYERS.map(name => ({ name: prefix + name }));
 
   const names = databases.map(({ name = '' }) => name).filter(name => name.startsWith(prefix));
   await Promise.all(names.map(name => deletions.deleteDatabase(name)));

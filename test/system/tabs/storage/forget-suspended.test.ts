@@ -42,8 +42,10 @@ async function untilNothingIsKept(tab: Tab): Promise<void> {
     ...(await indexedDB.databases()).map(({ name }) => name),
     ...Object.keys(localStorage),
   ];
-  await tab.waitFor(async () => (await indexedDB.databases()).length === 0, { state: list });
-  assert.deepEqual(await tab.evaluate(list), []);
+  await tab.waitFor(async () => (await indexedDB.databases()).length + localStorage.length === 0, {
+    state: list,
+    timeoutMs: 30_000,
+  });
   assert.deepEqual(await filesOf(tab), []);
 }
 
