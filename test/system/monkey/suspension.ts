@@ -49,7 +49,8 @@ export async function runSuspension({
     const summary = await play({ ann, bob, phones, isLineStalled, random, journal });
     return `${phones ? 'phones' : 'computers'}, ${summary}`;
   } catch (error) {
-    const state = ann.tabs.at(-1)?.evaluate<string>('bank.state()') ?? Promise.resolve('');
+    const describe = `bank.state().then(locks => [window.album?.state(), locks].join('\\n'))`;
+    const state = ann.tabs.at(-1)?.evaluate<string>(describe) ?? Promise.resolve('');
     const lines = [String(error), ...journal.faults.slice(0, 3), '', ...journal.events];
     const first = ann.tabs[0];
     if (first) lines.push(`open in ${first.name}: ${openTransactions(first, journal).join(', ')}`);

@@ -14,16 +14,21 @@ const PIECE_BYTES_MIN = 100_000;
 /** Describes each open IndexedDB transaction of this tab. */
 const open = new Map<IDBTransaction, string>();
 let reportCount = 0;
-const reportOpen = (): void =>
-  report('transactions', `#${++reportCount} ${JSON.stringify([...open.values()])}`);
+const reportOpen = (...beginning: string[]): void =>
+  report('transactions', `#${++reportCount} ${JSON.stringify([...open.values(), ...beginning])}`);
 
 // oxlint-disable-next-line typescript/unbound-method -- They are applied to their objects.
 const [transaction, commit] = [IDBDatabase.prototype.transaction, IDBTransaction.prototype.commit];
 
 IDBDatabase.prototype.transaction = function (...args) {
+  // The report comes first. Chromium never aborts a transaction whose tab is stopped before its first request, so this
+  // must not lengthen that moment.
+  const [names, mode = 'readonly'] = args;
+  const description = `${mode} ${typeof names === 'string' ? names : [...names].join('+')}`;
+  reportOpen(description);
+
   const begun = transaction.apply(this, args);
-  open.set(begun, `${begun.mode} ${[...begun.objectStoreNames].join('+')}`);
-  reportOpen();
+  open.set(begun, description);
 
   for (const end of ['complete', 'abort']) {
     begun.addEventListener(end, () => {
@@ -97,6 +102,12 @@ const album = {
         else send.call(this, data);
       };
     }),
+
+  /** For the report of a failure. */
+  state(): string {
+    const { status, vault } = ring.snapshot();
+    return JSON.stringify({ status, vault, outbox: outbox(ring).state, open: [...open.values()] });
+  },
 
   openTransactionCount: (): number => open.size,
 
