@@ -1,4 +1,3 @@
-import { unwrap, type IDBPDatabase } from 'idb';
 import { isFrozen, onFreeze, whenResumed } from '../lifecycle/freezing.ts';
 
 const INTERRUPTED = Symbol('interrupted');
@@ -10,7 +9,7 @@ const INTERRUPTED = Symbol('interrupted');
  * frozen page. One that is open at the freeze is aborted, and the work runs again when the page resumes. Calls keep their
  * order, because they wait for that moment in the order in which they have begun.
  */
-export async function runUnfrozen<Database, T>(
+export async function runUnfrozen<Database extends object, T>(
   database: Database,
   work: (database: Database) => Promise<T>,
 ): Promise<T> {
@@ -22,7 +21,7 @@ export async function runUnfrozen<Database, T>(
   }
 }
 
-function runUntilFreeze<Database, T>(
+function runUntilFreeze<Database extends object, T>(
   database: Database,
   work: (database: Database) => Promise<T>,
 ): Promise<T | typeof INTERRUPTED> {
@@ -42,21 +41,25 @@ function runUntilFreeze<Database, T>(
 }
 
 /** Calls `work`, and notes the transaction that it begins. Shortcuts such as `database.get` do not return theirs. */
-function begin<Database, T>(
+function begin<Database extends object, T>(
   database: Database,
   work: (database: Database) => Promise<T>,
 ): { result: Promise<T>; transaction: IDBTransaction | undefined } {
-  const plain = unwrap(database as IDBPDatabase);
   let transaction: IDBTransaction | undefined;
-  plain.transaction = (...args) => {
-    transaction = IDBDatabase.prototype.transaction.apply(plain, args);
+  // The wrapper of `idb` calls this with the plain connection. Importing `unwrap` would make collections need that package.
+  function note(
+    this: IDBDatabase,
+    ...args: Parameters<IDBDatabase['transaction']>
+  ): IDBTransaction {
+    transaction = IDBDatabase.prototype.transaction.apply(this, args);
     return transaction;
-  };
+  }
+  Reflect.set(database, 'transaction', note);
 
   try {
     const result = work(database);
     return { result, transaction };
   } finally {
-    Reflect.deleteProperty(plain, 'transaction');
+    Reflect.deleteProperty(database, 'transaction');
   }
 }
