@@ -196,6 +196,7 @@ export class PeerModules {
             this.roster.runsBefore(peer, '0.3.0') ||
             (links.isOpen(peer) && !this.roster.cardOf(peer)),
           lacksTurns: peer => this.roster.runsBefore(peer, '0.5.0'),
+          hasNoneBefore050: peers => this.roster.hasNoneBefore050(peers),
           silenceMs: peer => detector.silenceMs(peer, out.now),
           locate: (peer, onFound) => this.#locate(peer, onFound),
           link: peer => this.#link(peer),

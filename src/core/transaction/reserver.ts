@@ -32,6 +32,9 @@ type Ports = {
 /**
  * The manager's step before a large plan: asks all owners whether they can read one, and has them keep releases before
  * 0.5.0 out of their views (wire). It takes no locks, so a refusal leaves nothing behind.
+ *
+ * It saves that round trip if the manager has a link to each owner, knows that none runs such a release, and knows of no
+ * other peer that does and could become an owner.
  */
 export function reserve(
   parts: TransactionParts,
@@ -52,6 +55,11 @@ export function reserve(
     view.owners.forEach((owner, replica) => cells.set(owner, placement.cell(slot, replica)));
   }
   const reservation = Math.floor(out.random() * 2 ** 48);
+
+  const owners = [...cells.keys()];
+  const areLinked = owners.every(owner => owner === ring.self.peer || !post.isGone(owner));
+  if (areLinked && post.hasNoneBefore050(owners)) return ports.onReserved(reservation);
+
   const forMs = Math.min(Math.ceil(deadlineMs - out.now) + TAKEOVER_MS, RESERVED_MS_MAX);
   const type = 'transaction.reserve';
   const message = { type, reservation, forMs, groups: groups.toMessage() } as const;

@@ -58,6 +58,10 @@ export class OwnerPost<Request, Routed> {
     return this.#whereabouts.seemsCardless?.(peer) ?? false;
   }
 
+  hasNoneBefore050(peers: readonly PeerId[]): boolean {
+    return this.#whereabouts.hasNoneBefore050?.(peers) ?? false;
+  }
+
   /** Opens a link to the peer, unless there is one. */
   link(peer: PeerId): void {
     this.#whereabouts.link?.(peer);
