@@ -119,6 +119,9 @@ const BACKOFF_MAX = 4;
 /** The answer timeout tends towards this multiple of the time that answers take. */
 const TIMEOUT_MARGIN = 4;
 
+/** A request is not repeated before this multiple of the round trip to its first hop. */
+const LINK_MARGIN = 2;
+
 /** The weight of one measurement in the answer timeout. */
 const TIMEOUT_GAIN = 1 / 8;
 
@@ -177,7 +180,8 @@ type Out<Payload> = Outbox<RouteMessage<Payload> | BadFinger, never>;
  * 4. The answer returns along the trail, so it needs no new link (`#sendBack`), and ends the request (`#onReturn`).
  *
  * If no answer comes in time, the origin repeats the request through another first hop. That timeout follows the
- * measured answer times. A peer that finds no way on reports `route.failed`, and the origin then repeats sooner.
+ * measured answer times, and outlasts the round trip to the first hop. A peer that finds no way on reports
+ * `route.failed`, and the origin then repeats sooner.
  *
  * Invariants:
  *
@@ -194,6 +198,8 @@ type Out<Payload> = Outbox<RouteMessage<Payload> | BadFinger, never>;
  */
 export class Router<Payload> {
   readonly #ring: RingState;
+  readonly #links: SearchParts['links'];
+  readonly #detector: SearchParts['detector'];
   readonly #search: PathSearch;
   readonly #shortcuts: Shortcuts;
   readonly #config: RouterConfig;
@@ -227,6 +233,8 @@ export class Router<Payload> {
     },
   ) {
     this.#ring = parts.ring;
+    this.#links = parts.links;
+    this.#detector = parts.detector;
     this.#shortcuts = parts.shortcuts;
     this.#deliver = parts.deliver;
     this.#holdOf = parts.holdOf ?? (() => 'none');
@@ -336,8 +344,25 @@ export class Router<Payload> {
     request.dueMs = out.now + heldMs + answerMs * Math.min(request.tries, BACKOFF_MAX);
 
     const message = this.#newForward({ key, payload, request: number, only });
-    if (request.via === null) this.#route(message, out, request);
-    else this.#sendOn(request.via, message, out);
+    if (request.via === null) return this.#route(message, out, request);
+
+    this.#allowForLink(request, request.via, out);
+    this.#sendOn(request.via, message, out);
+  }
+
+  /**
+   * Keeps a request from being repeated before its answer can have crossed the link to its first hop. The answer timeout
+   * does not ensure that: the quick answers of peers in the same page keep it at its minimum.
+   *
+   * Until its round trip is measured, a link through the server or another peer gets the initial timeout.
+   */
+  #allowForLink(request: Request<Payload>, hop: PeerId, out: Out<Payload>): void {
+    const isDetour = this.#links.isTunnel(hop) || this.#links.isRelayed(hop);
+    const unmeasuredMs = isDetour ? this.#config.answerMs : 0;
+    const roundTripMs = this.#detector.roundTripMs(hop);
+    const linkMs = roundTripMs === null ? unmeasuredMs : LINK_MARGIN * roundTripMs;
+
+    request.dueMs = Math.max(request.dueMs, out.now + Math.min(linkMs, this.#config.answerMsMax));
   }
 
   /**
@@ -411,6 +436,7 @@ export class Router<Payload> {
     // A request tries all first hops before it uses one again, because several may have crashed. Once it has to use
     // one again, the list begins anew.
     if (request) request.hops = avoid.includes(next.peer) ? [next.peer] : [...avoid, next.peer];
+    if (request) this.#allowForLink(request, next.peer, out);
     this.#sendOn(next.peer, { ...message, root: next.root, ideal: next.ideal }, out);
   }
 

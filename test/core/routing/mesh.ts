@@ -1,7 +1,7 @@
 import type { Id } from '../../../src/core/kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../../../src/core/kernel/machine.ts';
 import { DETECTOR_CONFIG, FailureDetector } from '../../../src/core/ring/failure-detector.ts';
-import type { LinkTable } from '../../../src/core/ring/link-table.ts';
+import type { LinkKind, LinkTable } from '../../../src/core/ring/link-table.ts';
 import { RingState } from '../../../src/core/ring/ring-state.ts';
 import type { Shortcuts } from '../../../src/core/routing/path-search.ts';
 import { Router, type Delivery } from '../../../src/core/routing/router.ts';
@@ -55,10 +55,9 @@ export class Mesh {
     return node;
   }
 
-  link(a: string, b: string): void {
+  link(a: string, b: string, kind: LinkKind = 'simulated'): void {
     for (const [one, other] of [[a, b] as const, [b, a] as const]) {
       const { links, detector, out } = this.node(one);
-      const kind = 'simulated';
       links.onUp(other as PeerId, null, { incarnation: 1, kind }, out as never);
       detector.watch(other as PeerId, out as never);
       out.events.length = 0;

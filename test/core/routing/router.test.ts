@@ -240,6 +240,34 @@ describe('Router', () => {
     expect(next?.to, 'a third one').to.be.oneOf(['b', 'c']).and.not.equal(first?.to);
   });
 
+  for (const [link, kind, roundTripMs, repeatMs] of [
+    ['a quick link', 'simulated', 20, 250],
+    ['a slow link', 'simulated', 400, 800],
+    ['a tunnel that is not measured yet', 'tunnel', null, 600],
+  ] as const) {
+    it(`repeats a request over ${link} after ${repeatMs} ms, however quickly other peers answer`, () => {
+      const mesh = new Mesh({ a: 100, b: 200, c: 300 });
+      mesh.link('a', 'b');
+      mesh.link('a', 'c', kind);
+      const { router, detector, out } = mesh.node('a');
+      const far = 'c' as PeerId;
+      for (let count = 0; count < 20; count++) mesh.request('a', 150);
+      if (roundTripMs !== null) {
+        out.now += roundTripMs;
+        detector.onMessage(far, { type: 'detector.pong', sentMs: 0 }, out as never);
+      }
+
+      router.request(250 as Id, 'who?', { timeoutMs: 60_000, only: far }, () => undefined, out);
+      out.take();
+      const sentAfter = (ms: number): number => {
+        out.now += ms;
+        router.onTimer(out);
+        return out.take().sent.length;
+      };
+      expect([sentAfter(repeatMs - 1), sentAfter(1)]).to.eql([0, 1]);
+    });
+  }
+
   it('tries every first hop before it repeats one that did not answer', () => {
     const mesh = new Mesh({ a: 100, b: 200, c: 300, d: 400, e: 500 });
     mesh.linkAll([['a', 'e']]);
