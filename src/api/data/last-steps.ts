@@ -1,11 +1,16 @@
 import type { CommitItem } from '../../core/transaction/transaction-contract.ts';
-import type { Transaction } from './transaction-types.ts';
+import type { Transaction, TransactionAttempt } from './transaction-types.ts';
 
 /** What services do in a run of a transaction after its function has returned, and before it commits. */
 export const lastSteps: WeakMap<Transaction, (() => Promise<void>)[]> = new WeakMap();
 
 /** The transactions that a ring has passed to functions. Only their steps are run. */
 export const runs: WeakSet<Transaction> = new WeakSet();
+
+/** The version that an attempt has committed for a row, as observers report it. Undefined before the commit. */
+export type CommittedVersion = (partition: string, sortKey: string) => number | undefined;
+
+export const committedVersions: WeakMap<TransactionAttempt, CommittedVersion> = new WeakMap();
 
 /** A run whose function has returned, and has written. */
 export interface ReadyRun {

@@ -4,7 +4,7 @@ import type { PeerOp, PeerResult } from './contract.ts';
 
 /** Tells the reads of later transactions what this call has committed, or has heard from a majority. */
 export function learn(op: PeerOp, result: PeerResult, reads: TentativeReads, nowMs: number): void {
-  if (!reads.usesStandby || 'isUnconfirmed' in result || ('isLocal' in op && op.isLocal)) return;
+  if (!reads.hasLateSource || 'isUnconfirmed' in result || ('isLocal' in op && op.isLocal)) return;
   if (op.type === 'get' && result.type === 'value') reads.onValue(op.key, result, nowMs);
   if (op.type === 'getRange' && result.type === 'rows') reads.onRows(op, result, nowMs);
   const changes = result.type === 'turn' ? result.changes.values() : [];

@@ -191,6 +191,7 @@ export class PeerModules {
         whereabouts: {
           isSuspected: peer => detector.isSuspected(peer),
           isGone: peer => !links.isOpen(peer) || detector.isSuspected(peer),
+          isRemote: peer => links.isRemote(peer),
           positionOf: peer => this.roster.positionOf(peer),
           seemsCardless: peer =>
             this.roster.runsBefore(peer, '0.3.0') ||

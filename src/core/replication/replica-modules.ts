@@ -162,7 +162,11 @@ export class ReplicaModules {
       const holder = parts.holder();
       return holder !== null && roster?.cardOf(holder)?.traits.hasStandby === true;
     };
-    this.tentativeReads = new TentativeReads(parts, this.holderReads, hasHolderStandby);
+    this.tentativeReads = new TentativeReads(parts, {
+      holder: this.holderReads,
+      hasHolderStandby,
+      reports: () => this.observing,
+    });
 
     // Missing peers, merges and background work.
     this.reports = new MergeReports(router, roster);

@@ -220,6 +220,12 @@ export class LinkTable {
     return this.#open.get(peer)?.kind === 'relayed';
   }
 
+  /** Whether the peer has an open link that may leave this browser. */
+  isRemote(peer: PeerId): boolean {
+    const kind = this.#open.get(peer)?.kind;
+    return kind !== undefined && kind !== 'memory' && kind !== 'local';
+  }
+
   isTunnel(peer: PeerId): boolean {
     return this.#open.get(peer)?.kind === 'tunnel';
   }

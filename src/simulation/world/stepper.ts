@@ -229,12 +229,14 @@ export class Stepper {
   }
 
   #up(run: PeerRun, other: PeerRun, session: SessionId | null): void {
+    const isInOnePage = run.runner === other || other.runner === run;
+    const directKind = isInOnePage ? 'memory' : 'simulated';
     this.step(run, {
       type: 'linkUp',
       peer: other.host.id,
       session,
       incarnation: other.host.incarnation,
-      kind: this.tunnels.areNeeded(run, other) ? 'tunnel' : 'simulated',
+      kind: this.tunnels.areNeeded(run, other) ? 'tunnel' : directKind,
       ...(other.owner?.version && { version: other.owner.version }),
     });
     if (!this.#parts.options.isOneBrowser) return;

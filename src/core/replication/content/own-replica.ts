@@ -53,6 +53,12 @@ export function vaultOf(
   return replicasOf(view, vault).length >= placement.majority ? vault : null;
 }
 
+/** The same, unless it runs in this browser. Each read from it then costs a round trip. */
+export function remoteVaultOf(parts: ReplicaParts, key: string): PeerId | null {
+  const vault = vaultOf(parts, key);
+  return vault && parts.post.isRemote(vault) ? vault : null;
+}
+
 /** The owner that sends the data of a read: this peer or its holder if it can, else one that seems reachable. `drawn` is in [0, 1). */
 export function sourceOf(
   parts: ReplicaParts,

@@ -7,7 +7,7 @@ import type { RangeQuery, RangeRow } from './partition-reader.ts';
 import { upTo } from './sort-key.ts';
 import type { Version } from './version.ts';
 
-/** Only from a standby copy: it may lack the commits of this much time before the read. */
+/** Only from a standby copy or an observation: it may lack the commits of this much time before the read. */
 type Age = { readonly ageMs?: number };
 
 export type FoundValue = Age & {

@@ -50,6 +50,10 @@ export class OwnerPost<Request, Routed> {
     return this.#whereabouts.isGone(peer);
   }
 
+  isRemote(peer: PeerId): boolean {
+    return this.#whereabouts.isRemote?.(peer) ?? false;
+  }
+
   silenceMs(peer: PeerId): number {
     return this.#whereabouts.silenceMs?.(peer) ?? 0;
   }
