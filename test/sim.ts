@@ -52,6 +52,7 @@ model, turnover and watchers. The layers and their options:
     --restores      backups replace the network on some days, and browsers of all earlier lineages return
     --log           print each arrival, departure, write and change of lineage
   vault             transactions while the runner of a vault is cut off or crashes, and the server restarts
+  newcomers         the faults of vault, with offline rows, and new devices that write at once
   outage            browsers without a vault reload while the signaling server is down
   mishaps           the folder of a vault is lost or put back, snapshots are restored, and tabs close during repairs
     --log           print each arrival, mishap and write
@@ -230,6 +231,9 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   },
   vault: {
     run: async seed => (await import('./runtime/vault/storm.ts')).runStorm(seed),
+  },
+  newcomers: {
+    run: async seed => (await import('./runtime/vault/storm.ts')).runWithNewcomers(seed),
   },
   outage: {
     run: async seed => (await import('./runtime/outage/storm.ts')).runStorm(seed),

@@ -188,7 +188,7 @@ async function medianMs(edit: (name: string) => Promise<void>): Promise<number> 
 function tableOf(own: Figures, yjs: Figures): string {
   const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
   const lines: [what: string, read: (figures: Figures) => string, target: string][] = [
-    ['Code before the first rows', ({ alone }) => `${whole(alone.codeBytes / 1_000)} kB`, '350 kB'],
+    ['Code before the first rows', ({ alone }) => `${whole(alone.codeBytes / 1_000)} kB`, '200 kB'],
     ['First rows, alone', ({ alone }) => seconds(alone.rowsMs), seconds(2.5 * yjs.alone.rowsMs)],
     [
       'First rows, second person',

@@ -15,6 +15,7 @@ const SIGNALING = [...LINKS, 'server-bootstrap', 'peerjs-peer'];
 const TUTORIAL = [
   ...SIGNALING,
   'closed-network',
+  'page-reader',
   'page-vault',
   'tunnel-socket',
   'engine',

@@ -5,7 +5,7 @@ import type { TabKeys } from '../../runtime/secrets/change-secret.ts';
 import { pageKeyMemory, secretUnknown } from '../../runtime/secrets/key-memory.ts';
 import { unlock } from '../../runtime/secrets/unlock.ts';
 import { listStores } from '../../runtime/store/store-claims.ts';
-import { connectorOf } from '../../runtime/vault/page-vault.ts';
+import { connectorOf } from '../../runtime/vault/page-socket.ts';
 import { aborted, untilAborted } from '../../runtime/wait.ts';
 import { tryStorage } from '../../runtime/web-storage.ts';
 

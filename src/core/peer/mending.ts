@@ -29,7 +29,8 @@ import type { RecoveredState } from '../replication/standby/recovered-state.ts';
 import { Placement } from '../replication/views/placement.ts';
 import type { Lineage } from '../replication/views/view.ts';
 import { CONTINUED_COUNT_MAX, isSameNetwork, type RingTerms } from '../ring/ring-message.ts';
-import { latestItems, ownAll, withoutUndecidedMerges } from './continuation.ts';
+import { latestItems, withoutUndecidedMerges } from '../replication/locks/open-writes.ts';
+import { ownAll } from './continuation.ts';
 import { PLACE_KEY, placeIn, type PeerPlace } from './place.ts';
 import { readInSteps, type StoredContent } from './records.ts';
 

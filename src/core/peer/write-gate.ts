@@ -9,7 +9,7 @@ import {
 import { parseItem } from '../replication/content/item-table.ts';
 import type { OnDisk } from '../replication/content/large-values.ts';
 import { compareVersions } from '../replication/content/version.ts';
-import type { PartRecord } from '../replication/locks/lock-table.ts';
+import type { PartRecord } from '../replication/locks/part-record.ts';
 import { textOf, type TransactionId } from '../replication/locks/plan.ts';
 import type { Placement } from '../replication/views/placement.ts';
 import { slotsOfBlock } from '../replication/views/slot-records.ts';

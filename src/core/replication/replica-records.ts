@@ -1,7 +1,7 @@
 import type { StoredItemRecords } from './content/item-table.ts';
 import type { AcquaintancesRecord } from './lineage/acquaintances.ts';
 import type { NotesRecord } from './lineage/lineage-notes.ts';
-import type { PartRecord } from './locks/lock-table.ts';
+import type { PartRecord } from './locks/part-record.ts';
 import type { LastWordsRecord } from './views/last-words-message.ts';
 import type { SlotRecord } from './views/slot-records.ts';
 import type { View } from './views/view.ts';

@@ -1,5 +1,5 @@
 import { PART_PREFIX } from '../replication/locks/part-prefix.ts';
-import { parsePart, type PartRecord } from '../replication/locks/lock-table.ts';
+import { parsePart, type PartRecord } from '../replication/locks/part-record.ts';
 import {
   isPlanOf,
   parseText,

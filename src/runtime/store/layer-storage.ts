@@ -1,5 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
+import { tryStorage } from '../web-storage.ts';
 import { withinDeadline } from './deadline.ts';
 import type { Deletions } from './deletions.ts';
 
@@ -13,6 +14,12 @@ const LAYERS = ['files', 'grants', 'offline', 'vault', 'vault-copy'];
 /** See `Tabring.storagePrefix`. A hash, because the network's name need not be a valid file name. */
 export function storagePrefixOf(network: string): string {
   return `tabring-${bytesToHex(sha256(utf8ToBytes(network))).slice(0, 32)}-`;
+}
+
+/** Whether this site has seen the log of any vault, or has offline collections of any network. */
+export function hasAnyMark(): boolean {
+  const keys = tryStorage(() => Object.keys(localStorage)) ?? [];
+  return keys.some(key => /^tabring-\w+-(?:vault|offline)$/.test(key));
 }
 
 /** Deletes the databases first: that tells their users to close their files. Never rejects. */

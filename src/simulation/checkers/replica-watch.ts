@@ -3,7 +3,7 @@ import { isSameList, type PeerId } from '../../core/kernel/machine.ts';
 import type { Value } from '../../core/kernel/value.ts';
 import { parseItem } from '../../core/replication/content/item-table.ts';
 import { PART_PREFIX } from '../../core/replication/locks/part-prefix.ts';
-import type { PartRecord } from '../../core/replication/locks/lock-table.ts';
+import type { PartRecord } from '../../core/replication/locks/part-record.ts';
 import type { Placement } from '../../core/replication/views/placement.ts';
 import type { CellState } from '../../core/replication/replica-contract.ts';
 import type { ReplicaKeeper } from '../../core/replication/replica-keeper.ts';

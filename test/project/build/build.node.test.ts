@@ -136,6 +136,18 @@ describe('the build', () => {
       .and.not.to.match(/chunks\/peer-/);
   });
 
+  it("lets a new device show the rows of a vault's log without the peer and the ring's backend", () => {
+    const isFirst = (name: string): boolean => /^(page-reader|engine|closed-network)-/.test(name);
+    const names = readdirSync(join(DIST, 'chunks')).filter(isFirst);
+    expect(names).to.have.length.of.at.least(3);
+    const { files } = importsOf(
+      'index.js',
+      'collections.js',
+      ...names.map(name => `chunks/${name}`),
+    );
+    expect(files.join(' ')).not.to.match(/chunks\/(peer|ring-backend|vault-client|upkeep)-/);
+  });
+
   it('loads no code of a ring for a client or the service worker', () => {
     expect(importsOf('index.js').files.join(' ')).to.match(/chunks\/ring-/);
     expect(importsOf('client.js', 'collections.js').files.join(' ')).not.to.match(/chunks\/ring-/);

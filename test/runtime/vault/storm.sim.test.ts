@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { runStorm } from './storm.ts';
+import { runStorm, runWithNewcomers } from './storm.ts';
 import { seedsTo } from '../../support/scale.ts';
 
 describe('transactions with a vault under faults', () => {
@@ -12,6 +12,15 @@ describe('transactions with a vault under faults', () => {
       expect(violations).to.eql([]);
       expect(counts['committed']).to.be.above(10);
       expect(counts['finishedCompactions']).to.be.above(0);
+    });
+  }
+
+  for (const seed of seedsTo(5)) {
+    it(`are strictly serializable with newcomers who write at once (seed ${seed})`, async () => {
+      const { violations, counts } = await runWithNewcomers(seed);
+      expect(violations).to.eql([]);
+      expect(counts['committed']).to.be.above(10);
+      expect(counts['firstCopies']).to.be.above(0);
     });
   }
 

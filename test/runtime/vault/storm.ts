@@ -1,9 +1,13 @@
 // Three people run transactions on lists through a vault, while its runner is cut off, sleeps or crashes, and the server
 // restarts. A large value keeps the log compacting. The history must be strictly serializable. Afterwards each tab must
 // commit, and so must a lone new device.
-import { TabringError, type Tabring } from '../../../src/index.ts';
+//
+// With newcomers, the lists are rows of an offline collection, so that transactions read them from observations. A new
+// device joins with `localFirst` after each fault, and writes at once. In the end each copy must have the ring's rows.
+import { TabringError, type Tabring, type Transaction } from '../../../src/index.ts';
 import type { ListOp, ListTransaction } from '../../../src/simulation/checkers/list-history.ts';
 import { checkSerializability } from '../../../src/simulation/checkers/serializability.ts';
+import { collection, outbox, type Collection } from '../../../src/services/collections/index.ts';
 import type { StoredLog } from '../../../src/runtime/vault/server/stored-log.ts';
 import { degreeOf } from '../../support/degree.ts';
 import type { StormReport } from '../../support/storm.ts';
@@ -24,6 +28,16 @@ const EXPECTED = new Set([
   'signaling-unreachable',
 ]);
 
+type Row = { id: string; list: number[] };
+
+const opened = new WeakMap<Tabring, Collection<Row>>();
+
+function rowsOf(ring: Tabring): Collection<Row> {
+  const rows = opened.get(ring) ?? collection<Row>(ring, 'lists', { offline: true });
+  opened.set(ring, rows);
+  return rows;
+}
+
 class VaultStorm {
   readonly home: Home;
   readonly history: ListTransaction[] = [];
@@ -32,10 +46,14 @@ class VaultStorm {
   readonly #random;
   readonly #rings = new Set<Tabring>();
   readonly #placement;
+  readonly #hasNewcomers: boolean;
+  /** The rows that newcomers have inserted, and that their outboxes have confirmed. */
+  readonly #guests: string[] = [];
   #nextElement = 0;
   #isOver = false;
 
-  constructor(seed: number) {
+  constructor(seed: number, hasNewcomers: boolean) {
+    this.#hasNewcomers = hasNewcomers;
     const network = { latency: { type: 'uniform', minMs: 5, maxMs: 60 } } as const;
     this.home = new Home({ seed, network, degree: degreeOf(seed) });
     this.#random = this.home.sim.random.fork();
@@ -51,10 +69,12 @@ class VaultStorm {
       const rings = [...this.#rings];
       this.#count(name);
       await fault(rings.find(isRunner) ?? this.#random.pick(rings));
+      if (this.#hasNewcomers) await this.#welcome();
     }
     this.#isOver = true;
     await sim.sleep(HEAL_MS);
     for (const ring of this.#rings) await this.#mustCommit(ring);
+    if (this.#hasNewcomers) await this.#checkCopies();
     for (const ring of this.#rings) sim.crash(ring);
     await this.#mustCommit(await this.home.open());
   }
@@ -140,11 +160,47 @@ class VaultStorm {
     await this.#open(this.#random.next() < 0.6 ? ring : undefined);
   }
 
-  async #open(tab?: Tabring): Promise<void> {
+  /** A new device takes the place of a tab that is not the runner, and edits before it has joined. */
+  async #welcome(): Promise<void> {
+    const leaver = [...this.#rings].find(ring => !isRunner(ring));
+    if (leaver) {
+      this.#rings.delete(leaver);
+      this.home.sim.close(leaver);
+    }
+
+    const ring = await this.#open();
+    const id = `guest ${this.#nextElement++}`;
+    if (ring.status === 'joining') this.#count('firstCopies');
+    const greet = async (): Promise<void> => {
+      await rowsOf(ring).insert({ id, list: [] });
+      await outbox(ring).flush();
+      this.#guests.push(id);
+    };
+    greet().catch((error: unknown) => {
+      if (this.#rings.has(ring) && this.home.sim.isOpen(ring)) this.violations.push(String(error));
+    });
+  }
+
+  async #checkCopies(): Promise<void> {
+    await this.home.sim.sleep(5_000);
+    for (const ring of this.#rings) {
+      const copied = textOf(await rowsOf(ring).localRows());
+      const rows = await ring.transaction(tx => rowsOf(ring).in(tx).where({}).all());
+      const lost = this.#guests.filter(guest => !rows.some(({ id }) => id === guest));
+      if (lost.length > 0) this.violations.push(`confirmed rows are lost: ${lost.join()}`);
+      if (copied !== textOf(rows)) this.violations.push(`${ring.id} has another copy: ${copied}`);
+    }
+  }
+
+  async #open(tab?: Tabring): Promise<Tabring> {
     const { sim } = this.home;
     const role = this.#random.pick(['auto', 'member'] as const);
-    const ring = await this.home.open({ role, placement: this.#placement }, tab);
+    const ring = await this.home.open(
+      { role, placement: this.#placement, localFirst: this.#hasNewcomers },
+      tab,
+    );
     this.#rings.add(ring);
+    if (this.#hasNewcomers) rowsOf(ring);
     const work = async (): Promise<void> => {
       while (!this.#isOver && sim.isOpen(ring)) {
         const keys = this.#random.sample(KEYS, 1 + this.#random.below(2));
@@ -153,13 +209,17 @@ class VaultStorm {
       }
     };
     work().catch((error: unknown) => this.violations.push(String(error)));
+    return ring;
   }
 
   #read(ring: Tabring): Promise<boolean> {
     const key = this.#random.pick(KEYS);
+    const options = { timeoutMs: 4_000 };
     return this.#record(ring, async ops => {
-      const list = ((await ring.get(key, { timeoutMs: 4_000 })) ?? null) as number[] | null;
-      ops.push({ type: 'read', key, list });
+      const list = this.#hasNewcomers
+        ? await ring.transaction(tx => this.#listIn(ring, tx, key), options)
+        : await ring.get(key, options);
+      ops.push({ type: 'read', key, list: (list ?? null) as number[] | null });
     });
   }
 
@@ -169,15 +229,22 @@ class VaultStorm {
         async tx => {
           ops.length = 0;
           for (const key of keys) {
-            const list = ((await tx.get(key)) ?? []) as number[];
+            const list = (await this.#listIn(ring, tx, key)) ?? [];
             const element = this.#nextElement++;
-            tx.put(key, [...list, element]);
+            const row = { id: key, list: [...list, element] };
+            if (this.#hasNewcomers) await rowsOf(ring).in(tx).put(row);
+            else tx.put(key, row.list);
             ops.push({ type: 'read', key, list }, { type: 'append', key, element });
           }
         },
         { timeoutMs },
       ),
     );
+  }
+
+  async #listIn(ring: Tabring, tx: Transaction, key: string): Promise<number[] | undefined> {
+    if (this.#hasNewcomers) return (await rowsOf(ring).in(tx).get(key))?.list;
+    return (await tx.get(key)) as number[] | undefined;
   }
 
   /** Returns whether the call has succeeded. That of a tab which ends stays in the history with an unknown outcome. */
@@ -204,13 +271,24 @@ class VaultStorm {
   }
 }
 
+function textOf(rows: readonly Row[]): string {
+  return JSON.stringify(rows.map(({ id, list }) => `${id}: ${list.join()}`).sort());
+}
+
 function expected(error: unknown): string {
   if (error instanceof TabringError && EXPECTED.has(error.code)) return error.code;
   throw error;
 }
 
 export async function runStorm(seed: number): Promise<StormReport> {
-  const storm = new VaultStorm(seed);
+  return report(new VaultStorm(seed, false));
+}
+
+export async function runWithNewcomers(seed: number): Promise<StormReport> {
+  return report(new VaultStorm(seed, true));
+}
+
+async function report(storm: VaultStorm): Promise<StormReport> {
   const { home, history, violations, counts } = storm;
   await home.sim
     .drive(() => storm.run(), { withinMs: DAY_MS / 24 })

@@ -5,7 +5,7 @@ import { startSignalingProcess } from '../../../scripts/signaling-process.ts';
 import { closedNetwork } from '../../../src/runtime/closed-network.ts';
 import { readLog } from '../../../src/runtime/vault/log/read-log.ts';
 import { NO_STAMP, stampedItems, stampsOf } from '../../../src/runtime/vault/log/stamps.ts';
-import { connectorOf } from '../../../src/runtime/vault/page-vault.ts';
+import { connectorOf } from '../../../src/runtime/vault/page-socket.ts';
 import { LogLab } from '../../runtime/vault/log-lab.ts';
 import { builtSignaling, temporaryFolder } from '../../support/runner/built.ts';
 import { restoreFolder, secretOf } from './stored.ts';

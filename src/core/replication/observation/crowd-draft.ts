@@ -8,8 +8,8 @@ import type { ObserveCommit } from './observe-message.ts';
 type Drafted = { readonly version: Version; readonly value?: Uint8Array | null };
 
 /**
- * The rows of a range as a new teller has them, with the commits that it has reported since. The teller may have missed
- * a commit, so the application gets these rows only after their digest has been that of a majority.
+ * The rows of a range as a new teller or a seed has them, with the commits that the teller has reported since. Both may
+ * lack a commit, so the application gets these rows only after their digest has been that of a majority.
  */
 export class RangeDraft {
   readonly listeners = new Set<OnDigest>();
@@ -26,7 +26,7 @@ export class RangeDraft {
     return textOfDigest(this.#digest);
   }
 
-  /** The rows whose values the teller has sent. */
+  /** The rows whose values the application does not have yet. */
   get rows(): RangeRow[] {
     return [...this.#rows].flatMap(([key, { version, value }]) =>
       value ? [{ key, version, value }] : [],

@@ -7,13 +7,13 @@ import type {
   LogCopy,
 } from '../../../core/replication/standby/log-copies.ts';
 import type { Lineage } from '../../../core/replication/views/view.ts';
-import type { FirstCopy } from '../../first-rows.ts';
+import type { FirstCopy } from '../../../core/peer/first-copy.ts';
 import { pause } from '../../wait.ts';
 import type { StoredCopy } from './copy-write.ts';
 import { valueOf } from '../log/log-content.ts';
 import { LogFollower, type FollowerPorts } from './log-follower.ts';
-import { imageOf } from '../log/log-image.ts';
-import { isUnusable, readCopy } from '../log/read-log.ts';
+import { bookkeepingOf, imageOf, itemsNear } from '../log/log-image.ts';
+import { isUnusable, readCopy, type Log } from '../log/read-log.ts';
 import type { VaultSite } from '../vault-contract.ts';
 
 /** The pause before a failed read of the disk or an interrupted download is repeated. */
@@ -87,12 +87,14 @@ export class BrowserCopy implements LogCopies {
     const { stored, layout } = this.#known?.[0] ?? {};
     // An interrupted first visit may have left the copy of another log.
     if (!stored || !layout || this.#follower.confirmedMs(stored) === null) return null;
-    const items = await this.#load(layout.lineage).catch((error: TabringError) =>
-      this.#report(error),
-    );
-    if (!items) return null;
-    const { partitionOfLog } = await this.#site.upkeep();
-    return { terms: layout.terms, read: name => partitionOfLog(items, name) };
+
+    const { firstCopyOf } = await this.#site.upkeep();
+    const take = (log: Log): FirstCopy | null =>
+      firstCopyOf(bookkeepingOf(log), key => itemsNear(log, key));
+    return this.#loadWith(layout.lineage, take).catch((error: TabringError) => {
+      this.#report(error);
+      return null;
+    });
   }
 
   find(lineage: Lineage): LogCopy | null | undefined {
@@ -224,14 +226,25 @@ export class BrowserCopy implements LogCopies {
   /** Null without an intact copy. Rejects if the disk fails. */
   async #load(lineage: Lineage): Promise<(CopyItems & { readonly atMs: number }) | null> {
     const { itemsOfLog } = await this.#site.upkeep();
+    return this.#loadWith(lineage, (log, { offer }) => {
+      const items = itemsOfLog(imageOf(log));
+      return items && { ...items, atMs: offer.atMs };
+    });
+  }
+
+  /** The same for whatever `take` makes of the copy. It returns null if a record is not valid. */
+  async #loadWith<T>(
+    lineage: Lineage,
+    take: (log: Log, known: Known) => T | null,
+  ): Promise<T | null> {
     await this.#read();
     for (let known; (known = this.#ofLineage(lineage));) {
       const memory = this.#site.memory.viewOf(known.stored);
       let cause = 'a record is not valid';
       try {
         const log = await readCopy({ ...this.#site, memory });
-        const items = log && itemsOfLog(imageOf(log));
-        if (items) return { ...items, atMs: known.offer.atMs };
+        const taken = log && take(log, known);
+        if (taken) return taken;
       } catch (error) {
         if (memory.failure || !isUnusable(error)) throw memory.failure ?? error;
         cause = error.message.replace(/^.*?: |\. .*$/g, '');

@@ -34,6 +34,16 @@ export function* itemsOf({ content }: Log): Iterable<Item> {
   for (const group of groups) yield* group.decode();
 }
 
+/** The items of this key's slot, with the deletions that are not forgotten yet. It unpacks no other slot. */
+export function itemsNear({ content }: Log, key: string): Item[] {
+  const slot = content.slotOf(key);
+  const tail = content.tailOf(slot);
+  const newer = new Set(tail.map(entry => entry.key));
+  const packed = content.blocks.in(slot).flatMap(({ block }) => (block ? itemsIn(block) : []));
+  const logged = tail.filter(({ isDeletion }) => !isDeletion).map(entry => valueOf(entry) as Item);
+  return [...packed.filter(item => !newer.has(item.key)), ...logged];
+}
+
 function recordsIn(content: LogContent, tables: readonly StoreRecord['table'][]): StoreRecord[] {
   return tables.flatMap(table =>
     content.entriesOf(table).map(entry => ({ table, key: entry.key, value: valueOf(entry) })),

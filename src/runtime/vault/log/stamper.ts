@@ -2,7 +2,7 @@ import { isSameBytes } from '../../../core/kernel/bytes.ts';
 import type { Change } from '../../../core/kernel/machine.ts';
 import { PARTITION_PREFIX, partitionOf } from '../../../core/replication/content/partition-key.ts';
 import { addLabels, kindOf } from '../../../core/replication/lineage/changes/key-kinds.ts';
-import type { PartRecord } from '../../../core/replication/locks/lock-table.ts';
+import type { PartRecord } from '../../../core/replication/locks/part-record.ts';
 import { PART_PREFIX } from '../../../core/replication/locks/part-prefix.ts';
 import type { Item } from '../../../core/replication/replica-message.ts';
 import { valueOf, type LogContent } from './log-content.ts';

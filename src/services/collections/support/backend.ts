@@ -8,7 +8,7 @@ import type { StoredRow } from '../model/values/stored-row.ts';
 import type { FileCall } from './attachments.ts';
 import { environmentOf } from './environment.ts';
 import type { QueryOptions, ReadOptions } from './query-types.ts';
-import type { LoggedRows, RowCopy, RowSource, SourcePorts } from './row-copy.ts';
+import type { RowCopy, RowSource, SourcePorts } from './row-copy.ts';
 import type { PartitionStore, StoreCallOptions, StoreTransaction } from './store.ts';
 import type { WriteMode } from '../model/constraints/constraint.ts';
 
@@ -73,8 +73,8 @@ export interface Backend extends Rows {
   file(call: FileCall): Promise<Blob>;
   /** Reads this browser's replica or standby copy; null if none has the collection. A client has no such copy. */
   lastKnown?(query: QueryOptions, window: RowWindow): Promise<RowPage | null>;
-  /** Reads the log that a new device has just verified; null if that cannot stand in for the ring. */
-  loggedRows?(): LoggedRows | null;
+  /** Begins to observe the collection with the rows of the log that a new device has just verified. */
+  observeLogged?(): void;
 }
 
 /** The rows of one collection in a transaction, or in an action's run on local rows. */

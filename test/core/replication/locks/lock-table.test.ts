@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { Change, Durability } from '../../../../src/core/kernel/machine.ts';
-import { LockTable, parsePart } from '../../../../src/core/replication/locks/lock-table.ts';
+import { LockTable } from '../../../../src/core/replication/locks/lock-table.ts';
+import { parsePart } from '../../../../src/core/replication/locks/part-record.ts';
 import {
   comparePriorities,
   textOf,

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Change } from '../../../../src/core/kernel/machine.ts';
 import type { PeerResult } from '../../../../src/core/peer/contract.ts';
-import { parsePart } from '../../../../src/core/replication/locks/lock-table.ts';
+import { parsePart } from '../../../../src/core/replication/locks/part-record.ts';
 import { SimulatedStore, type SimulatedImage } from '../../../../src/simulation/index.ts';
 import { parseCase } from '../../../../src/core/transaction/former/replicated-manager.ts';
 

@@ -1,7 +1,9 @@
 // Goal: with `localFirst`, a new device shows the rows of the vault's log before it has a link, and downloads them once.
 // Method: Ann keeps her page open. A partition keeps Bob from her, but not from the server.
 import { expect } from 'chai';
+import { encode } from '../../../../src/core/kernel/codec.ts';
 import type { Tabring } from '../../../../src/index.ts';
+import { firstCopies } from '../../../../src/runtime/first-rows.ts';
 import { collection, live, outbox } from '../../../../src/services/collections/index.ts';
 import { noise } from '../../../runtime/vault/group-life/book.ts';
 import { codeOf, DELAY_MS, inHome, type Home } from '../../../runtime/vault/home.ts';
@@ -145,7 +147,7 @@ describe('a new device with localFirst (simulated)', () => {
   );
 
   it(
-    'takes few round trips from its join to its rows, alone or not',
+    'takes one round trip from its join to the rows of a small vault, alone or not',
     inHome(async home => {
       const ann = await annWith(home, [{ name: 'tea' }]);
       const tripsOfVisit = async (): Promise<number> => {
@@ -158,7 +160,7 @@ describe('a new device with localFirst (simulated)', () => {
       };
       const beside = await tripsOfVisit();
       await leave(home, ann);
-      expect({ beside, alone: await tripsOfVisit() }).to.deep.equal({ beside: 3, alone: 4 });
+      expect({ beside, alone: await tripsOfVisit() }).to.deep.equal({ beside: 1, alone: 1 });
     }),
   );
 
@@ -172,6 +174,58 @@ describe('a new device with localFirst (simulated)', () => {
       await outbox(bob).flush();
       await collection<Item>(bob, 'items', { key: 'name' }).insert({ name: 'jam' });
       expect(await namesIn(bob)).to.deep.equal(['jam', 'tea']);
+    }),
+  );
+
+  it(
+    'reads the rows that have changed between its download of the log and its join',
+    inHome(async home => {
+      const { sim } = home;
+      const ann = await annWith(home, [{ name: 'jam' }, { name: 'tea' }]);
+      const bob = await home.open(NEWCOMER);
+      sim.partition([[ann.id]]);
+      expect(await namesIn(bob)).to.deep.equal(['jam', 'tea']);
+      await itemsOf(ann).delete('jam');
+      await outbox(ann).flush();
+      sim.heal();
+
+      await itemsOf(bob).insert({ name: 'oil' });
+      await outbox(bob).flush();
+      expect(await itemsOf(bob).localRows()).to.have.deep.members([
+        { name: 'oil' },
+        { name: 'tea' },
+      ]);
+    }),
+  );
+
+  it(
+    'reports the seed of an observation only if a majority has the same rows',
+    inHome(async home => {
+      const ann = await home.open();
+      for (const name of ['same', 'changed']) await ann.partition(name).put('row', 'logged');
+      const bob = await home.open(NEWCOMER);
+      const log = firstCopies.get(bob)!;
+      await ann.partition('changed').put('row', 'later');
+
+      const firstReportOf = (name: string) =>
+        new Promise(resolve => {
+          // The other value shows that the row comes from the seed, and was not read.
+          const seed = log.seedOf(name).map(row => ({ ...row, value: encode('seeded') }));
+          const options = { seed } as object;
+          bob.partition(name).observe({}, ([row]) => resolve(row?.value), options);
+        });
+      expect(await Promise.all(['same', 'changed'].map(firstReportOf))).to.eql(['seeded', 'later']);
+    }),
+  );
+
+  it(
+    'shows nothing of a log with a damaged block, and hears why from its session',
+    inHome(async home => {
+      const rowOf = (_: unknown, at: number) => ({ name: `${at}`, picture: noise(at, 10_000) });
+      await leave(home, await annWith(home, Array.from({ length: 40 }, rowOf)));
+      const [blob] = home.sim.vault.log.blobs.values();
+      blob!.fill(0, 40, 60);
+      expect(await codeOf(home.open(NEWCOMER))).to.equal('vault-unusable');
     }),
   );
 

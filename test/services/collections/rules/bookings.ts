@@ -10,7 +10,7 @@ import {
   type StoreTransaction,
 } from '../../../../src/services/collections/index.ts';
 import { findIndex } from '../../../../src/services/collections/ring/layout.ts';
-import { BOUNDS } from '../../../../src/services/collections/ring/runs/run-upkeep.ts';
+import { BOUNDS } from '../../../../src/services/collections/support/run-bounds.ts';
 import { behind } from '../../../../src/services/collections/model/sort-key.ts';
 import { WHOLE } from '../../../../src/services/collections/ring/runs/sorted-map.ts';
 

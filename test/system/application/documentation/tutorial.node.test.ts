@@ -68,8 +68,8 @@ async function buy({ page }: Tab, item: string, buyer: string): Promise<void> {
 const outboxSays = ({ page }: Tab, text: string): Promise<void> =>
   page.locator('ring-outbox').getByText(text).first().waitFor();
 
-/** The scripts that a new device needs for its first rows, before compression. */
-const CODE_BYTES_MAX = 1_460_000;
+/** The scripts that a new device needs for its first rows, and the small ones that follow at once, before compression. */
+const CODE_BYTES_MAX = 800_000;
 
 /** Runs in the page. The scripts of links are left out, because no row waits for them. */
 function whatIsLoaded(): { tags: string[]; codeBytes: number } {
@@ -251,10 +251,10 @@ describe('the tutorial', () => {
     await outboxSays(annAgain, 'Bob already buys it');
     await shows(annAgain, 'jam,tea (Bob)');
 
-    // Cyd taps the link while Ann is online. He cannot join her ring before the code of links arrives.
-    const [cydsDevice, linksMayLoad] = [await browser.newContext(), new Deferred<void>()];
-    await cydsDevice.route(/simple-peer-link/, async route => {
-      await linksMayLoad.reached;
+    // Cyd taps the link while Ann is online. He cannot join her ring before the code of a peer arrives.
+    const [cydsDevice, peerMayLoad] = [await browser.newContext(), new Deferred<void>()];
+    await cydsDevice.route(/\/(peer|ring-backend|simple-peer-link)-/, async route => {
+      await peerMayLoad.reached;
       await route.continue();
     });
     const cyd = await browser.openTab(link, cydsDevice);
@@ -264,7 +264,7 @@ describe('the tutorial', () => {
     assert.ok(codeBytes > 0 && codeBytes < CODE_BYTES_MAX, `${codeBytes} bytes of code`);
     await add(cyd, 'oil');
     await shows(cyd, 'jam,oil,tea (Bob)');
-    linksMayLoad.reach();
+    peerMayLoad.reach();
     await shows(annAgain, 'jam,oil,tea (Bob)');
     await annAgain.page.getByRole('button', { name: 'Remove' }).first().click();
     await shows(cyd, 'oil,tea (Bob)');

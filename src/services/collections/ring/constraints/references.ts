@@ -5,7 +5,7 @@ import { rowKey, type NewRow, type RowId } from '../../model/index-entry.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import type { SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { BOUNDS } from '../runs/run-upkeep.ts';
+import { BOUNDS } from '../../support/run-bounds.ts';
 import { otherCollection, readAhead, untilTakenOver } from './other-collections.ts';
 
 /* A row that refers to another one is its child. This is the child's side; deletion.ts has that of the parent. */

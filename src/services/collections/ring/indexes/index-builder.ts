@@ -17,7 +17,7 @@ import { entryKey, entryValue } from '../../model/entries.ts';
 import { recordDuplicate } from '../merges/row-conflicts.ts';
 import { blaming, putEntry, refusedBy } from '../writes/entry-writer.ts';
 import { prepareEntries, writeRow, type EntryPlace } from '../writes/row-writer.ts';
-import { BOUNDS } from '../runs/run-upkeep.ts';
+import { BOUNDS } from '../../support/run-bounds.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import { behind, decodeKey, KEY_END, KEY_START } from '../../model/sort-key.ts';
 import { BACKGROUND, type StorePage, type StoreTransaction } from '../../support/store.ts';

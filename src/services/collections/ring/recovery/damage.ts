@@ -1,6 +1,6 @@
 import type { Layout, SchemaRecord } from '../layout.ts';
 import { readDirectoryEntry, type RunEntry } from '../runs/run-directory.ts';
-import { asBounds, BOUNDS } from '../runs/run-upkeep.ts';
+import { asBounds, BOUNDS } from '../../support/run-bounds.ts';
 import { compareKeys, KEY_END, KEY_START } from '../../model/sort-key.ts';
 import { RUNS_AT_ONCE } from '../runs/sorted-map.ts';
 import { entriesOf } from '../../support/store.ts';

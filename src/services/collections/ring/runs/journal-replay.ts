@@ -3,7 +3,7 @@ import { asUpkeep } from '../../../../kit/transactions.ts';
 import { hashOf } from '../../model/values/hash-value.ts';
 import { inParts } from '../writes/in-parts.ts';
 import { asBase, baseKey, entryPrefix, listKey, listOf, type Base } from './run-journal.ts';
-import type { JournaledRun } from './run-upkeep.ts';
+import type { JournaledRun } from '../../support/run-bounds.ts';
 import { behindAll } from '../../model/sort-key.ts';
 import type { SortedMap } from './sorted-map.ts';
 import {

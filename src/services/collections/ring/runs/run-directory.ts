@@ -9,26 +9,18 @@ import {
   type StoreCallOptions,
   type StoreReadOptions,
 } from '../../support/store.ts';
+import {
+  directoryValue,
+  isWithin,
+  readDirectoryEntry,
+  runsIn,
+  type RunEntry,
+} from '../../support/run-entries.ts';
+
+export { directoryValue, isWithin, readDirectoryEntry, type RunEntry };
 
 /** With more look-ups at a time, as for the rows of a large transaction, the rest share one read of all runs. */
 const LOOK_UPS_MAX = 16;
-
-/** A run holds the entries from `low` to below `high`, in the partition `name`. */
-export interface RunEntry {
-  readonly name: string;
-  readonly low: string;
-  readonly high: string;
-}
-
-/** How a run is stored in the partition of the directory, under its `low`. */
-export function directoryValue({ name, high }: RunEntry): Value {
-  return { run: name, high };
-}
-
-export function readDirectoryEntry(low: string, value: Value): RunEntry {
-  const { run, high } = value as { run: string; high: string };
-  return { name: run, low, high };
-}
 
 /**
  * Which run holds which range, as far as this tab knows. What it knows may be old: the bounds in the run
@@ -103,16 +95,10 @@ export class RunDirectory {
     return runs;
   }
 
-  /** The same from the directory's entries as they were reported. Null unless these have each key of the range once. */
+  /** The same from the directory's entries as they were reported. See `runsIn`. */
   listIn(entries: ReadonlyMap<string, Value>, from: string, to: string): RunEntry[] | null {
-    const runs = Array.from(entries, entry => readDirectoryEntry(...entry))
-      .filter(({ low, high }) => compareKeys(low, to) < 0 && compareKeys(high, from) > 0)
-      .sort((a, b) => compareKeys(a.low, b.low));
-    const first = runs[0];
-    const last = runs.at(-1);
-    if (!first || !last || !isWithin(from, first) || !isWithin(to, last, true)) return null;
-    if (runs.some((run, at) => at > 0 && run.low !== runs[at - 1]?.high)) return null;
-    for (const run of runs) this.#learn(run);
+    const runs = runsIn(entries, from, to);
+    for (const run of runs ?? []) this.#learn(run);
     return runs;
   }
 
@@ -146,10 +132,4 @@ export class RunDirectory {
     const run = this.#known[at];
     return run && compareKeys(run.high, key) > 0 ? at : at + 1;
   }
-}
-
-export function isWithin(key: string, run: Omit<RunEntry, 'name'>, isBelow = false): boolean {
-  const below = compareKeys(run.low, key);
-  const above = compareKeys(key, run.high);
-  return isBelow ? below < 0 && above <= 0 : below <= 0 && above < 0;
 }

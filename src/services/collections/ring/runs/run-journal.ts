@@ -3,7 +3,7 @@ import { hasBases } from '../../../../kit/recoveries.ts';
 import { isContended } from '../../../../kit/errors.ts';
 import { asUpkeep } from '../../../../kit/transactions.ts';
 import { hashOf } from '../../model/values/hash-value.ts';
-import type { Bounds, JournaledRun } from './run-upkeep.ts';
+import type { Bounds, JournaledRun } from '../../support/run-bounds.ts';
 import { KEY_END } from '../../model/sort-key.ts';
 import { entriesOf, type PartitionStore, type StoreTransaction } from '../../support/store.ts';
 import { sizeOf } from '../../model/values/value-size.ts';

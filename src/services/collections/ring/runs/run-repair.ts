@@ -5,7 +5,7 @@ import { hashOf } from '../../model/values/hash-value.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
 import { asBase, baseKey, type Base } from './run-journal.ts';
-import { asBounds, BOUNDS, type JournaledRun } from './run-upkeep.ts';
+import { asBounds, BOUNDS, type JournaledRun } from '../../support/run-bounds.ts';
 import { behind, KEY_END, KEY_START } from '../../model/sort-key.ts';
 import type { SortedMap } from './sorted-map.ts';
 import {

@@ -5,7 +5,7 @@ import { within } from '../../support/waiting.ts';
 import type { KeptRuns } from './kept-runs.ts';
 import type { ObservedRun } from './observed-runs.ts';
 import { isWithin, type RunEntry } from './run-directory.ts';
-import { asBounds, BOUNDS } from './run-upkeep.ts';
+import { asBounds, BOUNDS } from '../../support/run-bounds.ts';
 
 /** How long a run's observer may take to begin. Unless its rows are arriving, the run is read without it then. */
 export const FIRST_CHANGE_MS = 2_000;

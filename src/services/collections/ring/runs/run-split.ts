@@ -6,13 +6,8 @@ import { sleep } from '../../../../kit/waiting.ts';
 import { environmentOf } from '../../support/environment.ts';
 import { directoryValue, isWithin, type RunEntry } from './run-directory.ts';
 import type { RunJournal } from './run-journal.ts';
-import {
-  asBounds,
-  BOUNDS,
-  newRunName,
-  UPKEEP_TIMEOUT_MS,
-  type JournaledRun,
-} from './run-upkeep.ts';
+import { asBounds, BOUNDS, type JournaledRun } from '../../support/run-bounds.ts';
+import { newRunName, UPKEEP_TIMEOUT_MS } from './run-upkeep.ts';
 import { compareKeys, KEY_END } from '../../model/sort-key.ts';
 import {
   entriesOf,

@@ -6,7 +6,8 @@ import { isWithin, RunDirectory, type RunEntry } from './run-directory.ts';
 import { RunJournal } from './run-journal.ts';
 import { RunLooks } from './run-looks.ts';
 import { makeRoomIn, overfills, type PlannedWrite } from './run-split.ts';
-import { asBounds, BOUNDS, createFirstRun, dropIfEmpty, type Bounds } from './run-upkeep.ts';
+import { asBounds, BOUNDS, type Bounds } from '../../support/run-bounds.ts';
+import { createFirstRun, dropIfEmpty } from './run-upkeep.ts';
 import { behind, compareKeys, KEY_END, KEY_START } from '../../model/sort-key.ts';
 import {
   callOptions,

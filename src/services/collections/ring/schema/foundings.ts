@@ -1,7 +1,7 @@
 import { asUpkeep } from '../../../../kit/transactions.ts';
 import type { Founding, Layout } from '../layout.ts';
 import { readDirectoryEntry } from '../runs/run-directory.ts';
-import { asBounds, BOUNDS, type Bounds } from '../runs/run-upkeep.ts';
+import { asBounds, BOUNDS, type Bounds } from '../../support/run-bounds.ts';
 import { KEY_END } from '../../model/sort-key.ts';
 import { BACKGROUND, entriesOf } from '../../support/store.ts';
 
