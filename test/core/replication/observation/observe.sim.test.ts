@@ -78,7 +78,8 @@ function storm(seed: number, degree: number, tamper?: Tamper) {
   const sim = grow(PEER_COUNT, { ...options, ...(tamper && { tamper }) });
   const trial = new ObserveTrial(sim, degree, KEYS);
   const random = sim.random.fork();
-  for (const host of random.sample(sim.members, 3)) {
+  const observers = random.sample(sim.members, 3);
+  for (const host of observers) {
     for (const key of KEYS) trial.observe(host, key);
   }
   const calm = traffic(sim, trial, random);
@@ -87,6 +88,14 @@ function storm(seed: number, degree: number, tamper?: Tamper) {
     // It went with cells that nobody took: whoever has its store is to go on.
     if (event.type === 'replica.drained' && !event.isComplete) down.push(host);
   });
+  // Random faults seldom cause a gap. An observer that is cut off for longer than its lease always meets one.
+  if (!tamper) {
+    sim.run(1_000);
+    sim.partition([[observers[0]!.id]]);
+    sim.run(LEASE_MS);
+    sim.heal();
+    sim.run(END_MS);
+  }
   // A planted defect shows without many faults.
   for (let i = 0; i < (tamper ? 2 : 16); i++) {
     sim.run(random.between(200, 1_500));
@@ -122,7 +131,6 @@ function held(sim: Simulation): number {
  */
 describe('observation (simulated)', function () {
   this.timeout(60_000);
-  let gapCount = 0;
 
   for (const degree of [3, 4, 5]) {
     const declare = degree === 4 ? it : long(it);
@@ -135,8 +143,8 @@ describe('observation (simulated)', function () {
           expect(trial.check()).to.deep.equal([]);
           expect(trial.checkEnd()).to.deep.equal([]);
           expect(trial.toldCount).to.be.above(100);
+          expect(trial.gapCount, 'gaps that were met').to.be.above(0);
           // Most gaps that are told of are gaps.
-          gapCount += trial.gapCount;
           expect(trial.emptyGapCount / trial.toldCount).to.be.below(0.05);
           expect(held(sim)).to.be.above(0);
           for (const log of trial.logs) if (!log.isOver) trial.stop(log);
@@ -146,10 +154,6 @@ describe('observation (simulated)', function () {
       );
     }
   }
-
-  it('has met gaps in the tests above', () => {
-    expect(gapCount, 'too mild a test').to.be.above(0);
-  });
 
   for (const degree of [3, 4, 5]) {
     it(`misses no change of concurrent writers while nothing fails (degree ${degree})`, () => {
