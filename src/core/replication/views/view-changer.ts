@@ -688,6 +688,9 @@ export class ViewChanger {
       const fitsNetwork = view.owners.length === placement.degree;
       for (const slot of slotsOf(runs)) {
         if (fitsNetwork) slots.adopt(slot, view, null);
+
+        // The answer ends its own attempt, unless the view was not adopted. This only tidies up early: an obsolete
+        // attempt of any ballot counts no votes and blocks no new one, and `expire` removes it at the next tick.
         const attempt = this.#attempts.get(slot);
         const isOfBallot = attempt && compareBallots(attempt.ballot, ballot) === 0;
         if (isOfBallot && this.#isObsolete(attempt)) this.#attempts.delete(slot);
