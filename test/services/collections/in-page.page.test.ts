@@ -182,19 +182,30 @@ describe('the outbox in a page', () => {
     }
   });
 
-  it('promises to keep no changes once the network is forgotten', async () => {
-    const network = `outbox-${crypto.randomUUID()}`;
-    const ring = await Tabring.join({ network });
-    const tasks = collection(ring, 'tasks', { row: TASK, offline: true });
-    await tasks.localRows();
-    const element = Object.assign(document.createElement('ring-outbox'), { ring });
-    document.body.append(element);
-    await Tabring.forget({ network });
-    await until(() => element.shadowRoot!.textContent.includes('Reload it.'));
-    expect(element.shadowRoot!.textContent).not.to.include('sent later');
-    expect(await codeOf(tasks.insert(task('a')))).to.equal('aborted');
-    element.remove();
-  });
+  for (const { cause, end, text } of [
+    {
+      cause: 'the network is forgotten',
+      end: (_ring: Tabring, network: string) => Tabring.forget({ network }),
+      text: 'Logged out',
+    },
+    { cause: 'the ring is closed', end: (ring: Tabring) => ring.close(), text: 'Reload it.' },
+  ]) {
+    it(`promises to keep no changes once ${cause}`, async () => {
+      const network = `outbox-${crypto.randomUUID()}`;
+      const ring = await Tabring.join({ network });
+      const tasks = collection(ring, 'tasks', { row: TASK, offline: true });
+      await tasks.localRows();
+      const element = Object.assign(document.createElement('ring-outbox'), { ring });
+      document.body.append(element);
+
+      await end(ring, network);
+
+      await until(() => element.shadowRoot!.textContent.includes(text));
+      expect(element.shadowRoot!.textContent).not.to.include('sent later');
+      expect(await codeOf(tasks.insert(task('a')))).to.equal('aborted');
+      element.remove();
+    });
+  }
 
   it('retries a rejected action and its dependent edit at the press of a button', async () => {
     const ring = await Tabring.join({ network: `outbox-${crypto.randomUUID()}` });
