@@ -10,6 +10,8 @@ export interface Clock {
   after(delayMs: number, callback: () => void): () => void;
   /** Alarms may be a minute late in a hidden page, because no worker keeps time. */
   readonly isLateWhenHidden?: boolean;
+  /** Set if this clock ticks while it has an alarm. The clock under it does not, so a page at rest uses that one. */
+  readonly real?: Clock;
 }
 
 /**

@@ -17,7 +17,7 @@ const COUNTED_MS = 100;
  * ticks may be throttled, so all of its time counts.
  */
 export class RunningClock implements Clock {
-  readonly #real: Clock;
+  readonly real: Clock;
   readonly #isVisible: () => boolean;
   #pausedMs = 0;
   #readAtMs = 0;
@@ -26,16 +26,16 @@ export class RunningClock implements Clock {
   #wasVisible = false;
 
   constructor(real: Clock, isVisible: () => boolean = isPageVisible) {
-    this.#real = real;
+    this.real = real;
     this.#isVisible = isVisible;
   }
 
   get isLateWhenHidden(): boolean {
-    return this.#real.isLateWhenHidden ?? false;
+    return this.real.isLateWhenHidden ?? false;
   }
 
   now(): number {
-    const realMs = this.#real.now();
+    const realMs = this.real.now();
     const gapMs = realMs - this.#readAtMs;
     this.#readAtMs = realMs;
     if (gapMs > GAP_MS_MAX && this.#isTicking && (this.#wasVisible || this.#isVisible())) {
@@ -45,7 +45,7 @@ export class RunningClock implements Clock {
   }
 
   after(delayMs: number, callback: () => void): () => void {
-    if (delayMs <= 0) return this.#real.after(0, callback);
+    if (delayMs <= 0) return this.real.after(0, callback);
     const dueMs = this.now() + delayMs;
     let pausedMs = this.#pausedMs;
     const ring = (): void => {
@@ -55,7 +55,7 @@ export class RunningClock implements Clock {
         return callback();
       }
       pausedMs = this.#pausedMs;
-      cancel = this.#real.after(leftMs, ring);
+      cancel = this.real.after(leftMs, ring);
     };
     const end = (): void => {
       if (cancel) this.#alarmCount -= 1;
@@ -64,7 +64,7 @@ export class RunningClock implements Clock {
     };
     this.#alarmCount += 1;
     if (!this.#isTicking) this.#tick();
-    let cancel: (() => void) | null = this.#real.after(delayMs, ring);
+    let cancel: (() => void) | null = this.real.after(delayMs, ring);
     return end;
   }
 
@@ -79,7 +79,7 @@ export class RunningClock implements Clock {
     this.now();
     this.#wasVisible = this.#isVisible();
     this.#isTicking = this.#alarmCount > 0;
-    if (this.#isTicking) this.#real.after(TICK_MS, () => this.#tick());
+    if (this.#isTicking) this.real.after(TICK_MS, () => this.#tick());
   }
 }
 

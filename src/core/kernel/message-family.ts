@@ -21,6 +21,8 @@ export interface MessageFamily<Linked extends Typed, Routed extends Typed = neve
   readonly unanswered?: readonly (Linked | Routed)['type'][];
   /** Messages that idle peers repeat periodically. No caller waits for their answers. */
   readonly periodic?: readonly (Linked | Routed)['type'][];
+  /** Messages that go to and fro although nothing happens. They do not wake a peer that rests. */
+  readonly upkeep?: readonly (Linked | Routed)['type'][];
   /** Large answers, which other messages may overtake on a link. */
   readonly bulk?: readonly Routed['type'][];
   /** Payloads that answer a message of their receiver, although they are routed like requests. */

@@ -67,7 +67,7 @@ export class PeerDirectory {
   /** Publishes the position of this peer, now and periodically. */
   publish(out: Out): void {
     const { publishMs, requestMs } = this.#config;
-    out.setTimer('directory.publish', publishMs * (0.75 + out.random() / 2));
+    out.setTimer('directory.publish', publishMs * (0.75 + out.random() / 2), 'periodic');
     this.#expire(out);
     const { self, terms } = this.#ring;
     if (!terms || this.#ring.standing !== 'member') return;

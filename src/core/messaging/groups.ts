@@ -159,7 +159,7 @@ export class Groups {
   refresh(out: MessagingOut): void {
     this.#refresh.reset();
     if (this.#own.size === 0) return;
-    this.#refresh.setIn(this.#nextRoundMs(out), out);
+    this.#refresh.setIn(this.#nextRoundMs(out), out, 'periodic');
     for (const group of this.#own) {
       this.#say(group, this.#config.joinMs, () => {
         // Unanswered: the next round tries again.

@@ -83,6 +83,7 @@ export const DIRECTORY_MESSAGES: MessageFamily<DirectoryRecords, DirectoryRouted
   routed: [directoryPublish, directoryPublishOk, directoryResolve, directoryResolveOk],
   unanswered: ['directory.records'],
   periodic: ['directory.publish'],
+  upkeep: ['directory.publish', 'directory.publishOk'],
 };
 
 export const SURVEY_MESSAGES: MessageFamily<SurveyVisit> = { linked: [surveyVisit] };
@@ -90,4 +91,6 @@ export const SURVEY_MESSAGES: MessageFamily<SurveyVisit> = { linked: [surveyVisi
 export const MESSAGING_MESSAGES: MessageFamily<MessagingMessage, MessagingRouted> = {
   linked: messagingSchemas,
   routed: messagingRoutedSchemas,
+  // A member repeats its join to refresh its membership.
+  upkeep: ['group.join', 'group.joinOk'],
 };

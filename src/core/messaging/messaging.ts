@@ -164,7 +164,7 @@ export class Messaging {
       case 'groups.refresh':
         return this.#groups.refresh(out);
       case 'groups.expire':
-        out.setTimer('groups.expire', EXPIRE_MS);
+        out.setTimer('groups.expire', EXPIRE_MS, 'periodic');
         return this.groupKeeper.onTimer(out);
       default:
         return out.count('peer.strangeTimer');

@@ -76,7 +76,9 @@ function register(way: 'linked' | 'routed'): ReadonlyMap<string, Registration> {
   return types;
 }
 
-function typesThatAre(trait: 'unanswered' | 'periodic' | 'bulk' | 'replies'): ReadonlySet<string> {
+function typesThatAre(
+  trait: 'unanswered' | 'periodic' | 'upkeep' | 'bulk' | 'replies',
+): ReadonlySet<string> {
   return new Set(families.flatMap(([, family]) => family[trait] ?? []));
 }
 
@@ -88,6 +90,7 @@ export const ROUTED = register('routed');
 
 const UNANSWERED = typesThatAre('unanswered');
 const PERIODIC = typesThatAre('periodic');
+const UPKEEP = typesThatAre('upkeep');
 const BULK = typesThatAre('bulk');
 const REPLIES = typesThatAre('replies');
 
@@ -151,6 +154,12 @@ export function expectedAnswer(message: PeerMessage): 'none' | 'periodic' | 'awa
   const { type } = message.type === 'route.forward' ? message.payload : message;
   if (UNANSWERED.has(type)) return 'none';
   return PERIODIC.has(type) ? 'periodic' : 'awaited';
+}
+
+/** Whether idle peers send such a message too. */
+export function isUpkeep(message: PeerMessage): boolean {
+  const isRouted = message.type === 'route.forward' || message.type === 'route.answer';
+  return UPKEEP.has((isRouted ? message.payload : message).type);
 }
 
 /** Whether a message is large, so that other messages need not wait behind it. */

@@ -11,7 +11,7 @@ export function runRepairRound(modules: ReplicaModules, out: ReplicaOut): void {
   const { parts, ownership, upkeep } = modules;
 
   // The interval varies, so that peers which started together do not all work at the same time.
-  out.setTimer('replica.repair', parts.config.repairMs * (0.75 + out.random() / 2));
+  out.setTimer('replica.repair', parts.config.repairMs * (0.75 + out.random() / 2), 'periodic');
 
   // Catch up on items, views and cards.
   upkeep.value?.repair.start(out);

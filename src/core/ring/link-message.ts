@@ -51,11 +51,13 @@ export type DetectorMessage =
 
 export const LINK_MESSAGES: MessageFamily<LinkMessage> = {
   linked: [linkSignal, linkUnreachable, linkGoodbye],
+  upkeep: ['link.signal', 'link.unreachable'],
   isLinkUpkeep: true,
 };
 
 export const DETECTOR_MESSAGES: MessageFamily<DetectorMessage> = {
   linked: [detectorPing, detectorPong],
   unanswered: ['detector.pong'],
+  upkeep: ['detector.ping', 'detector.pong'],
   isLinkUpkeep: true,
 };

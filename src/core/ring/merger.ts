@@ -293,7 +293,7 @@ export class Merger {
   }
 
   #schedulePatrol(out: RingOut): void {
-    out.setTimer('ring.patrol', this.#config.patrolMs * (0.5 + out.random()));
+    out.setTimer('ring.patrol', this.#config.patrolMs * (0.5 + out.random()), 'periodic');
   }
 
   /** Makes three checks for what no lost peer would reveal. */

@@ -70,4 +70,6 @@ export type RelayAck = v.InferOutput<typeof relayAck>;
 export const RELAY_MESSAGES: MessageFamily<RelayMessage> = {
   linked: SCHEMAS,
   unanswered: SCHEMAS.map(({ entries }) => entries.type.literal),
+  // Both ends judge the message inside the frames by itself.
+  upkeep: ['relay.frame', 'relay.ack'],
 };

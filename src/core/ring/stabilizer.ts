@@ -52,7 +52,8 @@ type Ports = {
  * 2. A neighbour or follower that has not confirmed its role for `SILENT_ROUNDS` is no longer relied on, even if the
  *    failure detector hears from it.
  * 3. Time for which this tab slept does not count as the silence of others.
- * 4. However calm the ring is, this peer's rounds come often enough for its neighbours' invariant 2.
+ * 4. However calm the ring is, this peer's rounds come often enough for its neighbours' invariant 2. A peer that
+ *    rests has one round in a beat, and says so in `ring.fix`.
  */
 export class Stabilizer {
   readonly #parts: RingParts;
@@ -119,9 +120,9 @@ export class Stabilizer {
     const sleptMs = out.now - this.#roundMs - this.#intervalMs - this.#config.stabilizeMs;
 
     this.#calmRounds += 1;
-    this.#stretch = this.#isCalm ? CALM_STRETCH : 1;
+    this.#stretch = this.isCalm ? CALM_STRETCH : 1;
     // Random, so that peers started at the same time do not stabilize in step.
-    out.setTimer('ring.stabilize', this.#intervalMs * (0.75 + out.random() / 2));
+    out.setTimer('ring.stabilize', this.#intervalMs * (0.75 + out.random() / 2), 'periodic');
     this.#roundMs = out.now;
 
     if (sleptMs > 0) {
@@ -162,7 +163,8 @@ export class Stabilizer {
     if (isLinked) {
       // A predecessor that is alive and never confirms its role may have taken another place than the one that it
       // was given. Or it follows a peer further on, and has not heard of this one, so it is told again.
-      const isUnconfirmed = out.now - state.predConfirmedMs > this.#silenceMsMax;
+      const allowedMs = this.#silenceMsMax + state.restMsOf(state.pred.peer);
+      const isUnconfirmed = out.now - state.predConfirmedMs > allowedMs;
       if (isUnconfirmed) {
         predecessors.doubt('unreachable', out);
         out.count('ring.silentPred');
@@ -209,7 +211,7 @@ export class Stabilizer {
   }
 
   /** Whether nothing is left to repair here, and no neighbour has changed for a while. */
-  get #isCalm(): boolean {
+  get isCalm(): boolean {
     const { state, way } = this.#parts;
     const isSettled = state.isOnRing && !state.isPredSuspected && state.branchHeight === 0;
     const isHeld = way.isHeld?.(state.succ.peer) ?? false;

@@ -42,4 +42,5 @@ export const FINGER_MESSAGES: MessageFamily<FingerMessage> = {
   linked: [useFinger, fingerOk, badFinger],
   unanswered: ['route.fingerOk'],
   periodic: ['route.useFinger'],
+  upkeep: ['route.useFinger', 'route.fingerOk'],
 };

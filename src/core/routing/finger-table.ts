@@ -207,7 +207,7 @@ export class FingerTable {
     if (name === 'fingers.tell') return this.users.onTellTimer(out);
     this.#refreshMs = Math.min(this.#refreshMs * 2, this.#config.refreshMsMax);
     this.#refresh.reset();
-    this.#refresh.setIn(this.#refreshMs * (0.75 + out.random() / 2), out);
+    this.#refresh.setIn(this.#refreshMs * (0.75 + out.random() / 2), out, 'periodic');
     this.#forget(out);
     this.#sync(out);
     for (const peer of this.#told.keys()) this.#tell(peer, out);

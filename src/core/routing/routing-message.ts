@@ -49,6 +49,8 @@ export const ROUTING_MESSAGES: MessageFamily<
   RoutingLookup | RoutingLookupOk | RoutingMoving | RoutingUnknown
 > = {
   routed: [routingLookup, routingLookupOk, routingMoving, routingUnknown],
+  // The finger table checks some of its fingers at each refresh.
+  upkeep: ['routing.lookup', 'routing.lookupOk'],
 };
 
 /** The fields of a routed message, without its payload. */

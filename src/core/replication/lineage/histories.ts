@@ -79,7 +79,7 @@ export class Histories {
 
   onTimer(out: Out): void {
     const sequence = this.#parts.keeper()?.items.sequence ?? 0;
-    out.setTimer('lineage.history', STEP_MS);
+    out.setTimer('lineage.history', STEP_MS, 'periodic');
     if (!this.#own || sequence === this.#sequence) return;
     this.#sequence = sequence;
     const own = { ...this.#own, count: this.#own.count + 1 };
