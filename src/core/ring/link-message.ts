@@ -37,7 +37,12 @@ const linkUnreachable = v.object({
 const linkGoodbye = v.object({ type: v.literal('link.goodbye') });
 
 /** Are you alive? The answer returns `sentMs` unchanged. */
-const detectorPing = v.object({ type: v.literal('detector.ping'), sentMs: quantity });
+const detectorPing = v.object({
+  type: v.literal('detector.ping'),
+  sentMs: quantity,
+  /** The sender has got work after a rest, and asks the receiver to wake up too. Wire: missing up to 0.8.0. */
+  wakes: v.exactOptional(v.literal(true)),
+});
 
 /** I am alive; `sentMs` is that of the ping. */
 const detectorPong = v.object({ type: v.literal('detector.pong'), sentMs: quantity });

@@ -96,3 +96,7 @@ export function codeOf(call: Promise<unknown>): Promise<string> {
 export function isRunner(ring: Tabring): boolean {
   return ring.snapshot().vault?.runner === ring.id;
 }
+
+export function isResting(sim: Simulation, ring: Tabring): boolean {
+  return sim.tabOf(ring).peer?.isResting ?? false;
+}

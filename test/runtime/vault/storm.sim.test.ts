@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { runStorm, runWithNewcomers } from './storm.ts';
+import { runStorm, runWithNewcomers, runWithQuietSpells } from './storm.ts';
 import { seedsTo } from '../../support/scale.ts';
 
 describe('transactions with a vault under faults', () => {
@@ -21,6 +21,15 @@ describe('transactions with a vault under faults', () => {
       expect(violations).to.eql([]);
       expect(counts['committed']).to.be.above(10);
       expect(counts['firstCopies']).to.be.above(0);
+    });
+  }
+
+  for (const seed of seedsTo(4)) {
+    it(`are strictly serializable with faults during rest (seed ${seed})`, async () => {
+      const { violations, counts } = await runWithQuietSpells(seed);
+      expect(violations).to.eql([]);
+      expect(counts['committed']).to.be.above(10);
+      expect(counts['faultsAtRest']).to.be.above(2);
     });
   }
 

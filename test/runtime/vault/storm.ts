@@ -4,6 +4,8 @@
 //
 // With newcomers, the lists are rows of an offline collection, so that transactions read them from observations. A new
 // device joins with `localFirst` after each fault, and writes at once. In the end each copy must have the ring's rows.
+//
+// With quiet spells, all work stops before each fault until the tabs rest. Each person goes on at some time after it.
 import { TabringError, type Tabring, type Transaction } from '../../../src/index.ts';
 import type { ListOp, ListTransaction } from '../../../src/simulation/checkers/list-history.ts';
 import { checkSerializability } from '../../../src/simulation/checkers/serializability.ts';
@@ -11,13 +13,16 @@ import { collection, outbox, type Collection } from '../../../src/services/colle
 import type { StoredLog } from '../../../src/runtime/vault/server/stored-log.ts';
 import { degreeOf } from '../../support/degree.ts';
 import type { StormReport } from '../../support/storm.ts';
-import { DAY_MS, Home, isRunner } from './home.ts';
+import { DAY_MS, Home, isResting, isRunner } from './home.ts';
 
 const KEYS = ['a', 'b', 'c'];
 const FAULT_COUNT = 6;
 
 /** The time after the last fault in which the rings must have merged. */
 const HEAL_MS = 30_000;
+
+/** A quiet spell lasts at most this long. A ring is calm 40 s after its last change, and rests then. */
+const QUIET_MS = 90_000;
 
 /** The calls that a fault may cause to fail. */
 const EXPECTED = new Set([
@@ -47,13 +52,17 @@ class VaultStorm {
   readonly #rings = new Set<Tabring>();
   readonly #placement;
   readonly #hasNewcomers: boolean;
+  readonly #hasQuietSpells: boolean;
+  /** In a quiet spell: when each person goes on. */
+  readonly #quietUntilMs = new Map<Tabring, number>();
   /** The rows that newcomers have inserted, and that their outboxes have confirmed. */
   readonly #guests: string[] = [];
   #nextElement = 0;
   #isOver = false;
 
-  constructor(seed: number, hasNewcomers: boolean) {
+  constructor(seed: number, { hasNewcomers = false, hasQuietSpells = false } = {}) {
     this.#hasNewcomers = hasNewcomers;
+    this.#hasQuietSpells = hasQuietSpells;
     const network = { latency: { type: 'uniform', minMs: 5, maxMs: 60 } } as const;
     this.home = new Home({ seed, network, degree: degreeOf(seed) });
     this.#random = this.home.sim.random.fork();
@@ -66,6 +75,7 @@ class VaultStorm {
     this.#keepCompacting().catch((error: unknown) => this.violations.push(String(error)));
     for (const [name, fault] of this.#random.sample(Object.entries(this.#faults()), FAULT_COUNT)) {
       await sim.sleep(this.#random.between(500, 5_000));
+      if (this.#hasQuietSpells) await this.#keepQuiet();
       const rings = [...this.#rings];
       this.#count(name);
       await fault(rings.find(isRunner) ?? this.#random.pick(rings));
@@ -113,6 +123,26 @@ class VaultStorm {
     };
   }
 
+  /** Resolves at some time between two beats. A fault that follows at once finds the tabs at rest. */
+  async #keepQuiet(): Promise<void> {
+    const { sim } = this.home;
+    const rings = [...this.#rings];
+    for (const ring of rings) this.#quietUntilMs.set(ring, Infinity);
+
+    const allRest = (): boolean => rings.every(ring => isResting(sim, ring));
+    const endMs = sim.nowMs + QUIET_MS;
+    while (!allRest() && sim.nowMs < endMs) await sim.sleep(1_000);
+    await sim.sleep(this.#random.between(0, 25_000));
+    this.#count(allRest() ? 'faultsAtRest' : 'faultsAfterQuiet');
+
+    for (const ring of rings)
+      this.#quietUntilMs.set(ring, sim.nowMs + this.#random.between(0, 8_000));
+  }
+
+  #isQuiet(ring: Tabring): boolean {
+    return this.home.sim.nowMs < (this.#quietUntilMs.get(ring) ?? 0);
+  }
+
   async #keepCompacting(): Promise<void> {
     const { sim } = this.home;
     const log: StoredLog = sim.vault.log;
@@ -120,8 +150,10 @@ class VaultStorm {
     log.trim = first => (this.#count('finishedCompactions'), trim(first));
     while (!this.#isOver) {
       const ring = this.#random.pick([...this.#rings]);
-      const put = ring.put('ballast', new Uint8Array(60_000), { timeoutMs: 4_000 });
-      put.catch(expected).catch((error: unknown) => this.violations.push(String(error)));
+      if (!this.#isQuiet(ring)) {
+        const put = ring.put('ballast', new Uint8Array(60_000), { timeoutMs: 4_000 });
+        put.catch(expected).catch((error: unknown) => this.violations.push(String(error)));
+      }
       await sim.sleep(this.#random.between(2_000, 6_000));
     }
   }
@@ -204,7 +236,8 @@ class VaultStorm {
     const work = async (): Promise<void> => {
       while (!this.#isOver && sim.isOpen(ring)) {
         const keys = this.#random.sample(KEYS, 1 + this.#random.below(2));
-        await (this.#random.next() < 0.4 ? this.#read(ring) : this.#transact(ring, keys));
+        const isRead = this.#random.next() < 0.4;
+        if (!this.#isQuiet(ring)) await (isRead ? this.#read(ring) : this.#transact(ring, keys));
         await new Promise<void>(resolve => ring.after(this.#random.between(0, 1_000), resolve));
       }
     };
@@ -281,11 +314,16 @@ function expected(error: unknown): string {
 }
 
 export async function runStorm(seed: number): Promise<StormReport> {
-  return report(new VaultStorm(seed, false));
+  return report(new VaultStorm(seed));
 }
 
 export async function runWithNewcomers(seed: number): Promise<StormReport> {
-  return report(new VaultStorm(seed, true));
+  return report(new VaultStorm(seed, { hasNewcomers: true }));
+}
+
+/** Every third seed has plain keys, and no newcomers. */
+export async function runWithQuietSpells(seed: number): Promise<StormReport> {
+  return report(new VaultStorm(seed, { hasNewcomers: seed % 3 !== 0, hasQuietSpells: true }));
 }
 
 async function report(storm: VaultStorm): Promise<StormReport> {
