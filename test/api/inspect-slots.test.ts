@@ -49,3 +49,22 @@ describe('the number of disks, when an always-on peer is lost during a move', ()
       assert.equal((await inspectSlots(supervisorOf(bob), {})).diskCount, 0);
     }));
 });
+
+describe('the number of disks, when an always-on peer is lost after all moves', () => {
+  it('leaves out a former owner, which has dropped its copy', () => {
+    const world = new World({ slotCount: 16, network: NETWORK });
+    return world.sim.drive(async () => {
+      const ann = await world.join();
+      await world.join();
+      await untilWhole(world.sim);
+      await Promise.all(KEYS.map(key => ann.put(key, key)));
+      const server = await world.join({ role: 'always-on' });
+      await world.sim.sleep(120_000);
+
+      world.sim.destroy(server);
+      await world.until(() => ann.missing?.canContinue);
+      const guest = await world.join({ role: 'guest' });
+      assert.equal((await inspectSlots(supervisorOf(guest), {})).diskCount, 1);
+    });
+  });
+});

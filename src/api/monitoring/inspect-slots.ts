@@ -50,7 +50,7 @@ function inspect(
       const view = slots.view(slot);
       const held = holding.get(slot);
       const replicas = view && held?.epoch === view.epoch ? [...held.replicas] : [];
-      const owners = holdersOf(slots.get(slot), replicas).filter(peer => present.has(peer));
+      const owners = holdersOf(slots.get(slot), replicas, present);
       diskCount = Math.min(diskCount, new Set(owners.map(browserOf)).size);
       if (replicas.length >= placement.majority && !view?.isClosed) continue;
       pushTo(doubtful, view ? viewKey(view) : '', slot);
@@ -79,11 +79,20 @@ function inspect(
   });
 }
 
-/** A cell's new owner may not have its data yet. The former owner then retains it, and a continuation reads it there. */
-function holdersOf(known: Slot | null, held: readonly number[]): PeerId[] {
+/**
+ * The present peers that have the slot's data. If a cell's new owner says that it has none yet, the former owner still
+ * retains it, and a continuation reads it there. An absent owner may have got its data long ago, so nobody counts for it.
+ */
+function holdersOf(
+  known: Slot | null,
+  held: readonly number[],
+  present: ReadonlySet<PeerId>,
+): PeerId[] {
   return (known?.view.owners ?? []).flatMap((owner, replica) => {
+    if (!present.has(owner)) return [];
     if (held.includes(replica)) return owner;
+
     const former = known?.before?.owners[replica];
-    return former === undefined || former === owner ? [] : former;
+    return former !== undefined && former !== owner && present.has(former) ? former : [];
   });
 }

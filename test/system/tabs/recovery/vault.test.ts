@@ -336,11 +336,10 @@ describe('a vault', () => {
       await restorer.close();
       assert.deepEqual(await family.readAlone('k', 'after'), ['in the backup', 1]);
       assert.deepEqual(await read(await family.open(device), ['k']), ['in the backup']);
-      assert.equal(
-        family.files().filter(file => file.endsWith('.log')).length,
-        2,
-        'the replaced log stays',
-      );
+      // A segment is named after its generation. A log has several of them while it is being compacted.
+      const segments = family.files().filter(file => file.endsWith('.log'));
+      const generations = new Set(segments.map(file => file.replace(/-[^-]*\.log$/, '')));
+      assert.equal(generations.size, 2, `the replaced log stays: ${segments.join(', ')}`);
       await run(await family.open(), 'ring.deleteVault()');
       assert.deepEqual(
         family.files().filter(file => /\.(log|blobs)/.test(file)),
