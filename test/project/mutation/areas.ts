@@ -54,7 +54,7 @@ import { crowdsArea, turnsArea } from './turns.ts';
 import { turnoverArea } from './turnover.ts';
 import { vaultAgeArea } from './vault-age.ts';
 import { vaultCopyArea } from './vault-copy.ts';
-import { vaultArea, vaultFilesArea, vaultForksArea, vaultStoreArea } from './vault.ts';
+import { restArea, vaultArea, vaultFilesArea, vaultForksArea, vaultStoreArea } from './vault.ts';
 import { versionsArea } from './versions.ts';
 import { viewsArea } from './views.ts';
 
@@ -98,6 +98,7 @@ export const AREAS: readonly Area[] = [
   backoffArea,
   outageArea,
   vaultArea,
+  restArea,
   vaultForksArea,
   vaultStoreArea,
   vaultAgeArea,

@@ -39,6 +39,40 @@ export const vaultArea: Area = {
   }),
 };
 
+/** When a peer may rest, and what still holds meanwhile. (src/core/peer/rest.ts) */
+export const restArea: Area = {
+  name: 'rest',
+  tests: ['test/runtime/vault/rest.sim.test.ts'],
+  mutants: mutantsOf({
+    'src/runtime/vault/vault-runner.ts': {
+      'resting-runner-is-not-fenced': {
+        source: `fence: effects => fence(id, effects),`,
+        replacement: `fence: effects => (this.peer?.isResting ? effects : fence(id, effects)),`,
+        why: 'A runner that was replaced while it rested serves a stale read.',
+      },
+    },
+    'src/core/peer/may-rest.ts': {
+      'owners-rest-without-a-vault': {
+        source: `allLinkedCanRest(modules) && isDataSafe(modules, keeper);`,
+        replacement: `allLinkedCanRest(modules);`,
+        why: 'Owners in different browsers replace a crashed one a beat late, so a second crash blocks the data.',
+      },
+      'rest-beside-an-older-tab': {
+        source: `return card !== null && canRest(card.traits);`,
+        replacement: `return card !== null;`,
+        why: 'A tab of an earlier release keeps giving up its resting predecessor.',
+      },
+    },
+    'src/core/ring/ring-state.ts': {
+      'resting-follower-is-silent': {
+        source: `?.isResting ? 2 * BEAT_MS : 0;`,
+        replacement: `?.isResting ? 0 * BEAT_MS : 0;`,
+        why: 'An awake peer gives up a predecessor that rests.',
+      },
+    },
+  }),
+};
+
 /** Merges a browser's copy with a log that has gone on without it. */
 export const vaultForksArea: Area = {
   name: 'vault-forks',

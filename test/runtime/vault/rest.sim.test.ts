@@ -4,6 +4,7 @@ import { expect } from 'chai';
 import { BEAT_MS } from '../../../src/core/kernel/beat.ts';
 import type { Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
+import { olderCores } from '../../support/older-core.ts';
 import { sample } from '../../support/scale.ts';
 import { codeOf, DELAY_MS, inHome, isResting, isRunner, WITHOUT_VAULT, type Home } from './home.ts';
 
@@ -92,6 +93,26 @@ describe('idle tabs (simulated)', () => {
   );
 
   it(
+    'wake for a tab of release 944252e0, and rest again only when it has gone',
+    inHome(
+      async home => {
+        const [ann, bob] = await restingTabs(home, 2);
+        const old = await home.open();
+        await old.put('key', 1);
+        expect(
+          await holdsFor(home, 2 * CALM_MS, () => restingCount(home, [ann, bob]) === 0),
+        ).to.equal(true);
+        expect(await bob.get('key')).to.equal(1);
+
+        home.sim.close(old);
+        await home.sim.sleep(CALM_MS);
+        expect(restingCount(home, [ann, bob])).to.equal(2);
+      },
+      { coreOf: olderCores('944252e0', ({ id }) => id === 'peer-0003') },
+    ),
+  );
+
+  it(
     'do not rest while a call is open, or a pipe',
     inHome(async home => {
       const [ann, bob] = await restingTabs(home, 2);
@@ -109,6 +130,23 @@ describe('idle tabs (simulated)', () => {
       expect(await holdsFor(home, CALM_MS, () => restingCount(home, [ann, bob]) === 0)).to.equal(
         true,
       );
+    }),
+  );
+
+  it(
+    'rest beside a tab that stays awake, which does not take them for silent',
+    inHome(async home => {
+      const { sim } = home;
+      const rings = await restingTabs(home, 3);
+      const awake = rings[2]!;
+
+      // This command concerns the one peer, and sends no message.
+      await holdsFor(home, CALM_MS, () => {
+        awake.configure({});
+        return true;
+      });
+      expect(rings.map(ring => isResting(sim, ring))).to.eql([true, true, false]);
+      expect(sim.tabOf(awake).peer!.counters.get('ring.silentPred')).to.equal(undefined);
     }),
   );
 
