@@ -244,11 +244,11 @@ describe('idle tabs (simulated)', () => {
         // These keys lead to every part of the ring, so they also wait for its repair.
         await Promise.all(Array.from({ length: 20 }, (_, i) => writer.lookup(`key ${i}`)));
 
-        // An awake neighbour takes 1.4 to 1.7 s, and a new runner about two seconds more.
+        // An awake neighbour takes 1.4 to 1.7 s. A lookup may also wait for a peer that is no neighbour, which takes 5 s.
         expect(noticedMs).to.have.length(neighbours.length);
         expect(neighbours).not.to.eql([]);
         expect(Math.max(...noticedMs)).to.be.below(1_700);
-        expect(home.sim.nowMs - crashedMs).to.be.below(4_000);
+        expect(home.sim.nowMs - crashedMs).to.be.below(6_500);
       }),
     );
   }
