@@ -207,6 +207,19 @@ describe('idle tabs (simulated)', () => {
   );
 
   it(
+    'renew their memberships at once when all of them have slept',
+    inHome(async home => {
+      const [ann, bob] = await restingTabs(home, 2);
+      await bob.group('club').join();
+      await home.sim.sleep(CALM_MS);
+
+      for (const ring of [ann, bob]) home.sim.pause(ring, 100_000);
+      await home.sim.sleep(100_000 + 4 * DELAY_MS);
+      expect((await ann.group('club').publish('hello')).delivered).to.equal(1);
+    }),
+  );
+
+  it(
     'keep their copies of the log current, and need no other copy',
     inHome(async home => {
       const rings = await restingTabs(home, 6);
