@@ -42,13 +42,13 @@ export const vaultArea: Area = {
 /** When a peer may rest, and what still holds meanwhile. (src/core/peer/rest.ts) */
 export const restArea: Area = {
   name: 'rest',
-  tests: ['test/runtime/vault/rest.sim.test.ts'],
+  tests: ['test/runtime/vault/rest.sim.test.ts', 'test/runtime/vault/storm.sim.test.ts'],
   mutants: mutantsOf({
-    'src/runtime/vault/vault-runner.ts': {
-      'resting-runner-is-not-fenced': {
-        source: `fence: effects => fence(id, effects),`,
-        replacement: `fence: effects => (this.peer?.isResting ? effects : fence(id, effects)),`,
-        why: 'A runner that was replaced while it rested serves a stale read.',
+    'src/runtime/vault/server/vault-server.ts': {
+      'resting-runner-keeps-its-term': {
+        source: `++this.#term : null`,
+        replacement: `++this.#term : presence.isResting ? presence.term : null`,
+        why: 'A runner that was replaced while it rested goes on beside its successor, and serves stale reads.',
       },
     },
     'src/core/peer/may-rest.ts': {

@@ -292,7 +292,28 @@ describe('idle tabs (simulated)', () => {
   );
 
   it(
-    'give no stale answer through a resting runner that was replaced',
+    'give no stale answer through a runner that slept at rest, and was replaced',
+    inHome(async home => {
+      const { sim } = home;
+      const [ann, bob] = await restingTabs(home, 2);
+      await ann.put('key', 'old');
+      await sim.sleep(CALM_MS);
+
+      // When Ann's page runs again, it reaches the server, but not Bob.
+      sim.pause(ann, 10_000);
+      sim.partition([[ann.id]]);
+      await bob.put('key', 'new');
+      await sim.sleep(10_000);
+      expect(await codeOf(ann.get('key', { timeoutMs: 3_000 }))).not.to.include('old');
+
+      sim.heal();
+      await sim.sleep(30_000);
+      expect(await ann.get('key')).to.equal('new');
+    }),
+  );
+
+  it(
+    'give no stale answer through a resting runner that was cut off, and replaced',
     inHome(async home => {
       const { sim } = home;
       const [ann, bob] = await restingTabs(home, 2);
@@ -307,7 +328,6 @@ describe('idle tabs (simulated)', () => {
       expect(isRunner(bob)).to.equal(true);
       expect(isResting(sim, ann) && isRunner(ann), 'Ann has not noticed').to.equal(true);
 
-      // An observation begins with a read that does not wake its owner.
       const shown: unknown[] = [];
       ann.observe('key', value => shown.push(value));
       await sim.sleep(200);
