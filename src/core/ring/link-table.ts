@@ -427,7 +427,8 @@ export class LinkTable {
       }
     }
 
-    if (this.#negotiations.size > 0) out.setTimer('link.dial', DIAL_TICK_MS);
+    // A peer that rests only tries direct links beside tunnels. Nobody waits for those, so they may fail a beat late.
+    if (this.#negotiations.size > 0) out.setTimer('link.dial', DIAL_TICK_MS, 'periodic');
   }
 
   /** This run of the peer exists, so its former runs are over (invariant 3). `path` leads to the peer. */
