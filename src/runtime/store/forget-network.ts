@@ -13,7 +13,7 @@ import { noteLogout } from './logouts.ts';
 import { holdersKey } from './named-holders.ts';
 import { countPendingActions, offlineNameOf } from './offline-store.ts';
 import { clearFormer } from './own-store.ts';
-import { storeError } from './peer-database.ts';
+import { stateOfDatabase, storeError } from './peer-database.ts';
 import { listStores } from './store-claims.ts';
 import { peerOfStoreName, storeNameOf } from './store-name.ts';
 import { runningClock } from '../running-clock.ts';
@@ -101,9 +101,16 @@ export async function clearAfterLeaving(network: string, atMs: number): Promise<
   const isLate = Date.now() - atMs >= RELEASE_MS;
   if (!isLate || isStorageRefused()) return;
 
-  const stores = await listStores(network).catch(() => null); // Then a login cannot be ruled out.
+  const mayBeLoggedIn = await hasLastingStore(network).catch(() => true);
   // A login may be creating its store right now.
-  if (stores?.length === 0) clearLocalStorage(network, { mayHaveStores: true });
+  if (!mayBeLoggedIn) clearLocalStorage(network, { mayHaveStores: true });
+}
+
+/** The list still has the stores whose deletion has waited for this tab. A request to open one comes after that deletion. */
+async function hasLastingStore(network: string): Promise<boolean> {
+  const peers = await listStores(network);
+  const states = await Promise.all(peers.map(peer => stateOfDatabase(storeNameOf(network, peer))));
+  return states.some(state => state !== 'gone');
 }
 
 /** The number of pending actions. Rejects with `TabringError` `store-failed`. */
