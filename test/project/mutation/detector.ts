@@ -47,7 +47,7 @@ export const detectorArea: Area = {
         why: 'A closed channel and a released lock say nothing.',
       },
       'held-peer-owes-no-answer': {
-        source: `    watch.askedMs = out.now;\n    this.#endRest(out);`,
+        source: `    watch.askedMs = out.now;\n    this.#tickSoon(out);`,
         replacement: ``,
         why: 'A tab of this browser that hangs is not noticed by those who wait for it.',
       },
