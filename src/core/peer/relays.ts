@@ -157,8 +157,9 @@ export class Relays {
       const whereabouts = { path: [], position: null, incarnation: null };
       this.#parts.links.connect(peer, whereabouts, out, 'direct');
     }
-    if (this.#entries.size + this.#tunnels.size > 0)
+    if (this.#entries.size + this.#tunnels.size > 0) {
       out.setTimer('relay.direct', DIRECT_MS, 'periodic');
+    }
   }
 
   /** `sender`: the other end of the leg over which the message came. */

@@ -173,8 +173,9 @@ describe('idle tabs (simulated)', () => {
       const writeAndShow = (id: string) =>
         durationOf(home, async () => {
           await bob.transaction(tx => itemsOf(bob).in(tx).insert({ id }));
-          while (!(await itemsOf(cyd!).localRows()).some(row => row.id === id))
+          while (!(await itemsOf(cyd!).localRows()).some(row => row.id === id)) {
             await home.sim.sleep(5);
+          }
         });
 
       const firstMs = await writeAndShow('first');

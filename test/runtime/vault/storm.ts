@@ -135,8 +135,9 @@ class VaultStorm {
     await sim.sleep(this.#random.between(0, 25_000));
     this.#count(allRest() ? 'faultsAtRest' : 'faultsAfterQuiet');
 
-    for (const ring of rings)
+    for (const ring of rings) {
       this.#quietUntilMs.set(ring, sim.nowMs + this.#random.between(0, 8_000));
+    }
   }
 
   #isQuiet(ring: Tabring): boolean {

@@ -85,7 +85,7 @@ describe('tabs at rest', { concurrency: 2 }, () => {
       await ann.kill();
       const write = () =>
         window.ring!.transaction(async tx => {
-          const value = `${await tx.get('key')} and Bob`;
+          const value = `${await tx.get<string>('key')} and Bob`;
           tx.put('key', value);
           return value;
         });
