@@ -20,8 +20,8 @@ const STEP_COUNT = 20;
 /** The background work of a step ends within this time. */
 const REST_MS = 3_000;
 
-/** A ring stabilizes less often after 40 quiet rounds. */
-const CALM_MS = 45_000;
+/** By then a newcomer's ring is calm, and its peers rest. */
+const CALM_MS = 90_000;
 const IDLE_MS = 60_000;
 
 interface FirstVisit {
@@ -189,20 +189,20 @@ function tableOf(own: Figures, yjs: Figures): string {
   const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
   const lines: [what: string, read: (figures: Figures) => string, target: string][] = [
     ['Code before the first rows', ({ alone }) => `${whole(alone.codeBytes / 1_000)} kB`, '200 kB'],
-    ['First rows, alone', ({ alone }) => seconds(alone.rowsMs), seconds(2.5 * yjs.alone.rowsMs)],
+    ['First rows, alone', ({ alone }) => seconds(alone.rowsMs), seconds(2 * yjs.alone.rowsMs)],
     [
       'First rows, second person',
       ({ beside }) => seconds(beside.rowsMs),
-      seconds(2.5 * yjs.beside.rowsMs),
+      seconds(2 * yjs.beside.rowsMs),
     ],
     ['First edit, alone', ({ alone }) => seconds(alone.editMs), ''],
-    ['First edit, second person', ({ beside }) => seconds(beside.editMs), ''],
+    ['First edit, second person', ({ beside }) => seconds(beside.editMs), '8 s'],
     ['Return and one edit', ({ returnMs }) => seconds(returnMs), ''],
     ['A later edit, alone', ({ editMs }) => seconds(editMs), ''],
     ['A later edit, second person', ({ secondEditMs }) => seconds(secondEditMs), '1 s'],
     ['100 offline edits', ({ offlineMs }) => seconds(offlineMs), ''],
     ['One idle tab, processor time an hour', one => seconds(one.idleMsPerHour), ''],
-    ['Two idle phones, an hour', one => `${(one.idleBytesPerHour / 1e6).toFixed(1)} MB`, '3.7 MB'],
+    ['Two idle phones, an hour', one => `${(one.idleBytesPerHour / 1e6).toFixed(1)} MB`, '3 MB'],
   ];
   return table(
     [`${LISTED.length} items`, 'tabring', 'Yjs', 'Target'],
