@@ -24,7 +24,7 @@ function sessionOf(
     bootstrap,
     store: new OwnStore({ network, kind: 'memory' }),
     ...{ onEvent: ignore, onAdoption: ignore, onHostedChanged: ignore, onTrace: ignore },
-    ...{ onStoreProblem: reportError, onStoreRoom: ignore, onRestart: ignore },
+    ...{ onStoreProblem: reportError, onStoreRoom: ignore, onRestart: ignore, onOtherRing: ignore },
     ...{ onFatal: reportError, onOtherRelease: reportError },
   });
 }

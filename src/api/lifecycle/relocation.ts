@@ -1,12 +1,12 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import { SPACE, type Id } from '../../core/kernel/identifier.ts';
 import { assert, type PeerRef } from '../../core/kernel/machine.ts';
-import { pause, deadlineClock } from '../../runtime/wait.ts';
 import { invalid, JOIN_TIMEOUT_MS } from '../arguments.ts';
 import { checkCall, giveUpAfter } from '../calls/give-up.ts';
 import type { CallOptions } from '../options.ts';
 import type { Calls } from '../calls/calls.ts';
 import type { Session } from '../../runtime/session-contract.ts';
+import { drain } from './drain.ts';
 
 /** What a relocation needs of the `Supervisor`. */
 interface Relocatable {
@@ -15,14 +15,6 @@ interface Relocatable {
   readonly self: PeerRef;
   restartAt(position: Id, prepare: () => Promise<void>): Promise<void>;
 }
-
-/** How long new calls are held back while earlier ones end. It is short, because their timeouts run meanwhile. */
-const QUIET_MS_MAX = 2_000;
-
-/** How long decided commits get to reach all their replicas. Other peers finish what is left, but more slowly. */
-const SETTLE_MS_MAX = 500;
-
-const POLL_MS = 10;
 
 /**
  * Implements `Tabring.relocate`. The peer restarts with its store, as after a reload, and asks for another position.
@@ -59,17 +51,6 @@ export async function relocate(
 
 /** Resolves when a restart would leave no write or message of this tab with an unknown outcome. */
 async function quiet({ calls, session }: Relocatable): Promise<void> {
-  const { environment } = calls;
-  const sinceMs = environment.now();
-  for (;;) {
-    await pause(environment, POLL_MS);
-    const waitedMs = environment.now() - sinceMs;
-    const isSettled = !session?.driver?.peer.transactions?.manager.owedCount(
-      deadlineClock(environment).now(),
-    );
-    if (calls.unrepeatableCount === 0 && (isSettled || waitedMs >= SETTLE_MS_MAX)) return;
-    if (waitedMs >= QUIET_MS_MAX) {
-      throw new TabringError('busy', 'the tab cannot move while its writes or requests continue');
-    }
-  }
+  if (await drain(calls, session)) return;
+  throw new TabringError('busy', 'the tab cannot move while its writes or requests continue');
 }

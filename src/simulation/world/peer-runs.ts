@@ -56,7 +56,11 @@ export class PeerRuns {
       command: (run, command) => this.steps.step(run, { type: 'command', command }),
       open: (a, b) => this.steps.open(a, b, null),
       needsTunnel: (a, b) => this.steps.tunnels.areNeeded(a, b),
-      restart: run => this.#restartRun(run, 'no peer of the ring answers'),
+      restart: run => {
+        const why = 'no peer of the ring answers';
+        if (run.owner) run.owner.onOtherRing(why);
+        else this.#restartRun(run, why);
+      },
     });
   }
 
