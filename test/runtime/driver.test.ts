@@ -1,11 +1,13 @@
 import { expect } from 'chai';
 import type { Id } from '../../src/core/kernel/identifier.ts';
+import { BEAT_MS } from '../../src/core/kernel/beat.ts';
 import type { Clock } from '../../src/runtime/clock.ts';
-import { PeerDriver } from '../../src/runtime/driver.ts';
+import { PeerDriver, type DriverOptions } from '../../src/runtime/driver.ts';
 import { LifeLocks } from '../../src/runtime/lifecycle/life-locks.ts';
 import { negotiateSimplePeer } from '../../src/runtime/link/simple-peer-link.ts';
 import { MemoryDisk, MemoryStore } from '../../src/runtime/store/memory-store.ts';
 import { sleep } from '../support/promises.ts';
+import { StillClock } from './still-clock.ts';
 
 const drivers: PeerDriver[] = [];
 
@@ -13,7 +15,7 @@ const drivers: PeerDriver[] = [];
 const STILL: Clock = { now: () => 0, after: () => () => undefined };
 
 /** A peer that founded a ring of one, on a disk that others can open as well. */
-async function setUp() {
+async function setUp(options: Partial<Pick<DriverOptions, 'clock' | 'config'>> = {}) {
   const disk = new MemoryDisk();
   const store = new MemoryStore(disk);
   const told: string[] = [];
@@ -33,6 +35,7 @@ async function setUp() {
     onStoreRoom: () => told.push('room'),
     onStoreLost: error => told.push(`lost: ${error.code}`),
     onFatal: error => told.push(`fatal: ${error.code}`),
+    ...options,
   });
   const terms = { degree: 1, slotCount: 16, founder: image.peer, foundedAtMs: 1 };
   driver.step({ type: 'command', command: { type: 'found', terms, position: 5 as Id } });
@@ -85,6 +88,31 @@ describe('PeerDriver after a pause', () => {
     await Promise.all(calls);
     expect(order).to.deep.equal(['one', 'two', 'three']);
     expect(driver.peer.counters.get('driver.stalled')).to.equal(1);
+  });
+
+  /** The number of checks of the store for a call that reaches a resting peer after this gap. */
+  async function checksAfterRest(gapMs: number, config: DriverOptions['config']): Promise<number> {
+    let nowMs = 0;
+    const clock = Object.assign(new StillClock(), { now: () => nowMs });
+    const { driver, wall } = await setUp({ clock, ...(config && { config }) });
+    for (let second = 0; second < 60 && !driver.peer.isResting; second++) {
+      nowMs += 1_000;
+      wall.ms += 1_000;
+      clock.ring();
+      await sleep(0);
+    }
+    expect(driver.peer.isResting).to.equal(true);
+
+    wall.ms += gapMs;
+    expect(await get(driver)).to.have.property('type', 'value');
+    return driver.peer.counters.get('driver.stalled') ?? 0;
+  }
+
+  it('asks the store after a beat of rest, unless a fence makes that check', async () => {
+    const fenced: DriverOptions['config'] = { fence: effects => effects };
+    expect(await checksAfterRest(BEAT_MS, undefined)).to.equal(1);
+    expect(await checksAfterRest(BEAT_MS, fenced)).to.equal(0);
+    expect(await checksAfterRest(2 * BEAT_MS, fenced)).to.equal(1);
   });
 
   it('goes on after a long one, too', async () => {

@@ -8,6 +8,7 @@ import type {} from '../pages/ring.ts';
 import {
   get,
   holderFirst,
+  idOf,
   openJoined,
   openPeer,
   openRing,
@@ -197,10 +198,25 @@ describe('Tabring.forget', () => {
   long(it)('takes the store from a tab of a release without forget', () =>
     withRelease('9cdab27', {}, async browser => {
       const old = await openJoined(browser, OLD);
+      await put(old, 'key', 'private');
+      const id = await idOf(old);
+
       const tab = await browser.openTab(ringPath({ wait: '' }));
       await forget(tab, { network: 'test' });
-      await old.waitFor(() => window.ring?.status === 'left');
-      assert.deepEqual(await kept(tab), []);
+
+      // The old tab leaves if it sees the lost lock first. If it sees the deletion first, it joins again as a new peer.
+      await old.waitFor(
+        former => {
+          const ring = window.ring!;
+          return ring.status === 'left' || (ring.id !== former && ring.status === 'alone');
+        },
+        { arg: id },
+      );
+      const hasLeft = await old.evaluate(() => window.ring!.status === 'left');
+      if (hasLeft) assert.deepEqual(await kept(tab), []);
+      else assert.equal(await get(old, 'key'), undefined);
+
+      assert.equal(await get(await openPeer(browser), 'key'), undefined);
     }),
   );
 });
