@@ -83,6 +83,8 @@ describe('the page of the simulation, with time in our hands', () => {
   });
 
   it('becomes three rings when it is cut into three, and one again', () => {
+    // This test is about the rings, and calls without a majority would triple its cost. The one above has them.
+    page.world.crowd.start = () => {};
     button('cut-3').click();
     page.advance(SPLIT_MS);
     expect(figure('rings')).to.equal('3');
