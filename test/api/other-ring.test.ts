@@ -27,14 +27,14 @@ describe('a peer that has lost its ring and finds another one', () => {
       sim.crash(junior);
       sim.heal();
 
-      // The writer has the senior's half, so it can write while it is isolated. One write is always in progress.
+      // The writer has the senior's half, so it can write without the junior. One write is always in progress.
       let count = 0;
       while (count < 5_000 && statuses.at(-1) !== 'joined') {
         count += 1;
         await writer.put('count', count);
       }
 
-      expect(statuses).to.include.ordered.members(['isolated', 'joining']);
+      expect(statuses).to.include.ordered.members(['isolated', 'alone', 'joining']);
       expect(writer.status).to.equal('joined');
       expect(await writer.get('count')).to.equal(count);
     });

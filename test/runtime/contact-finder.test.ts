@@ -51,14 +51,16 @@ describe('ContactFinder', () => {
 
   /** What an isolated peer does whose neighbour answers. `outcome` is that of the link that it gets. */
   async function stepsOfIsolated(
-    outcome: 'returns' | 'stays isolated' | 'is refused',
+    outcome: 'returns' | 'stays isolated' | 'is refused' | 'uses its half',
   ): Promise<string[]> {
     const steps: string[] = [];
     const contact = { connect: async () => ({ close: () => steps.push('closes') }) };
-    const state = { standing: 'isolated' };
+    const state = { standing: 'isolated', isAlone: false };
+    const keeper = { isAboutToContinue: outcome === 'uses its half' };
     let isLinked = false;
     const after = (delayMs: number, callback: () => void): (() => void) => {
       if (isLinked && outcome === 'returns') state.standing = 'member'; // Its return takes some messages.
+      if (state.isAlone) keeper.isAboutToContinue = false;
       const timer = setTimeout(callback, delayMs / 1_000);
       return () => clearTimeout(timer);
     };
@@ -67,12 +69,16 @@ describe('ContactFinder', () => {
       if (outcome === 'is refused') throw new Error('the link ended before the greeting arrived');
       isLinked = true;
     };
-    const step = (): void => void (state.standing === 'isolated' && steps.push('acts alone'));
+    const step = (): void => {
+      if (state.standing !== 'isolated') return;
+      steps.push('acts alone');
+      Object.assign(state, { standing: 'member', isAlone: true });
+    };
     await new ContactFinder({
       bootstrap: { findMembers: async () => [contact], setMember: () => {} },
       clock: { now: () => 0, after },
       ended: new AbortController().signal,
-      own: () => ({ peer: { ring: { state } }, step, addLink }),
+      own: () => ({ peer: { ring: { state }, keeper }, step, addLink }),
       rescuing: () => null,
       onRestart: () => steps.push('restarts'),
     } as unknown as ContactFinderOptions).onIsolated();
@@ -82,6 +88,10 @@ describe('ContactFinder', () => {
   it('gives an isolated peer the link of its first contact, and restarts it only if it does not return', async () => {
     expect(await stepsOfIsolated('returns')).to.eql(['greets']);
     expect(await stepsOfIsolated('stays isolated')).to.eql(['greets', 'restarts']);
+  });
+
+  it('lets an isolated senior act alone until it has used its half', async () => {
+    expect(await stepsOfIsolated('uses its half')).to.eql(['greets', 'acts alone', 'restarts']);
   });
 
   it('does not restart an isolated peer for a page that refuses its link', async () => {

@@ -147,6 +147,28 @@ describe("the senior's half (simulated)", function () {
     expectToGoOn(sim, founder);
   });
 
+  it('goes on at once when an isolated senior finds another ring after its junior has said goodbye', () => {
+    const { sim, founder } = founded(5, { hasManyFounders: true });
+    const junior = join(sim);
+    const third = join(sim);
+    sim.partition([[founder.id, junior.id, third.id], []]);
+    const newcomer = sim.addPeer(AUTO);
+    sim.partition([[newcomer.id]]);
+    expect(sim.runUntil(() => sim.members.includes(newcomer), 10_000)).to.equal(true);
+
+    // The crash leaves the senior in doubt whether its ring still exists.
+    sim.crash(third);
+    sim.run(6_000);
+    sim.close(junior);
+    const isIsolated = (): boolean => founder.peer?.ring.state.standing === 'isolated';
+    expect(sim.runUntil(isIsolated, 1_000)).to.equal(true);
+    sim.heal();
+
+    const sinceMs = sim.nowMs;
+    put(sim, founder, 'later', 'later');
+    expect(sim.nowMs - sinceMs).to.be.below(3_000);
+  });
+
   it('sends no confirmations at rest', () => {
     const { sim } = founded(6);
     for (let i = 0; i < 3; i++) join(sim);
