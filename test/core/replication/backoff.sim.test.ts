@@ -177,6 +177,27 @@ describe('a page that waits for a majority', () => {
       assert.ok(tookMs <= 2_500, `took ${tookMs} ms`);
     }));
 
+  it('hears from its ring that the owners have returned', () => {
+    const told = new Set<string>();
+    const tamper: RingsOptions['tamper'] = (_host, to, message) => {
+      const isNotice =
+        message.type === 'route.forward' && message.payload.type === 'lineage.resume';
+      if (isNotice) told.add(to);
+      return message;
+    };
+
+    return play({ ...SPREAD_RING, tamper }, async story => {
+      crash(story);
+      await story.sim.sleep(MINUTE_MS);
+      told.clear();
+
+      reloadAll(story);
+      await story.sim.sleep(2_500);
+      const untold = story.staying.filter(ring => !told.has(ring.id));
+      assert.equal(untold.length, 0);
+    });
+  });
+
   it('continues with its next roll call if all notices are lost', () => {
     const tamper: RingsOptions['tamper'] = (_host, _to, message) =>
       message.type === 'route.forward' && message.payload.type === 'lineage.resume'

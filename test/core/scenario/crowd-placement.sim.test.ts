@@ -63,6 +63,14 @@ describe('telling a crowd from a meeting', () => {
       await m.until(() => !isCrowd(m), 180_000);
     }, OPTIONS));
 
+  it('stays a crowd when its only witness leaves', () =>
+    meet(async m => {
+      await beginCrowd(m, '');
+      m.sim.close(m.of('A'));
+      await m.sim.sleep(30_000);
+      assert.ok(isCrowd(m));
+    }, OPTIONS));
+
   it('does not count owners that come back before a newcomer arrives', () =>
     meet(async m => {
       await m.begin('ABCDE');

@@ -10,6 +10,7 @@ export const observersArea: Area = {
     'test/core/replication/observation/observe-cost.sim.test.ts',
     'test/core/replication/observation/observe-tellers.sim.test.ts',
     'test/core/replication/observation/crowd.sim.test.ts',
+    'test/services/collections/watchers/run-checkpoint.test.ts',
     'test/services/collections/watchers/watchers.test.ts',
   ],
   mutants: mutantsOf({
