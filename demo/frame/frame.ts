@@ -17,14 +17,25 @@ export function startFrame({ network, signaling }: PageOptions): void {
 
 /** Shows the name and the status of this tab's peer in the header. */
 export function showPeer(ring: Tabring): void {
-  const name = find('#own-name', HTMLElement);
-  name.textContent = peerName(ring.id);
-  name.style.color = peerColour(ring.id);
+  showName(ring);
+  // A page that returns from the back/forward cache is a new peer if another tab has taken its replicas over.
+  ring.on('statuschange', () => showName(ring));
+
   const status = find('ring-status', RingStatusElement);
   // Inside a `<tab-ring>` the element finds the ring by itself.
   if (status.closest('tab-ring') === null) status.ring = ring;
   if (!ring.mayContinue) offerFreshStart(ring);
   followVersions(ring);
+}
+
+function showName(ring: Tabring): void {
+  const label = find('#own-name', HTMLElement);
+  const former = label.textContent;
+  const name = peerName(ring.id);
+
+  label.textContent = name;
+  label.style.color = peerColour(ring.id);
+  if (former) document.title = document.title.replace(former, name);
 }
 
 /**

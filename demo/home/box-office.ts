@@ -29,6 +29,10 @@ export class BoxOffice {
     this.seats = open<Seat>(ring, 'seats', { onError });
   }
 
+  get peer(): PeerId {
+    return this.#ring.id;
+  }
+
   /** From now on, the peer takes part in all races. */
   enterRaces(): void {
     const run = (seat: number, from: PeerId): Promise<RaceResult> => this.#run(seat, from);
@@ -37,7 +41,7 @@ export class BoxOffice {
 
   /** Resolves to null if the seat is taken. */
   async book(seat: number): Promise<Booking | null> {
-    const peer = this.#ring.id;
+    const { peer } = this;
     const insert = (): Promise<unknown> =>
       this.seats.insert({ id: seat, name: peerName(peer), peer }, BOOKING);
 

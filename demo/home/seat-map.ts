@@ -36,6 +36,11 @@ export class SeatMap {
     return this.#buttons.map((_, index) => index + 1).filter(seat => !this.#booked.has(seat));
   }
 
+  /** Undefined if the seat is free. */
+  bookingOf(seat: number): Seat | undefined {
+    return this.#booked.get(seat);
+  }
+
   show(seats: readonly Seat[]): void {
     this.#booked = new Map(seats.map(seat => [seat.id, seat]));
 

@@ -6,15 +6,19 @@ import { counted, inWords } from '../frame/words.ts';
 import type { AddedPeer } from '../tour/added-peer.ts';
 import type { Written } from '../tour/tour.ts';
 import { BoxOffice } from './box-office.ts';
-import { SeatMap } from './seat-map.ts';
+import { SEAT_COUNT, SeatMap } from './seat-map.ts';
+import { StatusLine } from './status-line.ts';
 
 /** The seats of the first page: shows them, books them, and starts races. */
 export class Theatre {
   readonly #map = new SeatMap(find('#seats', HTMLElement), seat => void this.#book(seat));
+  readonly #status = new StatusLine(find('#seats-status', HTMLElement));
   readonly #onCommit: (commit: CommitTrace) => void;
   #office: BoxOffice | undefined;
   /** Whether the seats shown are this browser's copy, which no majority has confirmed yet. */
   #isLocal = false;
+  /** Whether the data needs peers that are missing. */
+  #isWaiting = false;
   #stopObserving: (() => void) | undefined;
 
   /** `onCommit` gets the commit of each booking of this tab, and that of the winner of each race that it starts. */
@@ -26,27 +30,29 @@ export class Theatre {
   /** Shows the seats of this ring, in place of those of an earlier one. */
   open(ring: Tabring): void {
     this.#stopObserving?.();
-    this.#office = new BoxOffice(ring, collection, sayError);
+    this.#office = new BoxOffice(ring, collection, this.#sayError);
     this.#office.enterRaces();
     this.#stopObserving = this.#office.seats.where({}).observe(
       (seats, { isLocal }) => {
         this.#map.show(seats);
         this.#isLocal = isLocal;
-        this.#showAge(ring);
+        this.#update(ring);
       },
       { localFirst: true },
     );
-    ring.on('ringchange', () => this.#showAge(ring));
+    ring.on('ringchange', () => this.#update(ring));
   }
 
   /** Lets a peer of this tab take part in races. */
   async admit(peer: AddedPeer): Promise<void> {
     const collections = await peer.loadCollections();
-    new BoxOffice(peer.ring, collections.collection, sayError).enterRaces();
+    new BoxOffice(peer.ring, collections.collection, this.#sayError).enterRaces();
   }
 
   /** Has all peers try one free seat. Rejects if none gets it. */
   async race(): Promise<Written> {
+    this.#status.clear();
+
     const { freeSeats } = this.#map;
     const seat = freeSeats[Math.floor(Math.random() * freeSeats.length)];
     if (seat === undefined) throw new Error('All seats are taken. Press “Free all seats” first.');
@@ -70,36 +76,45 @@ export class Theatre {
     return this.#office;
   }
 
-  /** Every visit begins with the last known seats. That is worth a word only while the page waits for others. */
-  #showAge(ring: Tabring): void {
-    find('#seats-outdated', HTMLElement).hidden = !this.#isLocal || !ring.missing;
+  #update(ring: Tabring): void {
+    this.#isWaiting = ring.missing !== null;
+    // Every visit begins with the last known seats. That is worth a word only while the page waits for others.
+    find('#seats-outdated', HTMLElement).hidden = !this.#isLocal || !this.#isWaiting;
+    this.#status.check();
   }
 
   async #book(seat: number): Promise<void> {
-    say(`Booking seat ${seat}…`);
+    const waits = this.#isWaiting ? ' This needs the peers that are missing.' : '';
+    this.#status.say(`Booking seat ${seat}…${waits}`);
+
     try {
       const booking = await this.#opened.book(seat);
       if (booking?.commit) this.#onCommit(booking.commit);
-      say(booking ? `Seat ${seat} is yours, in every tab.` : `Refused: seat ${seat} is taken.`);
+
+      const holder = (): string | undefined => this.#map.bookingOf(seat)?.peer;
+      if (booking) {
+        this.#status.say(`Seat ${seat} is yours, in every tab.`, () => holder() === booking.peer);
+      } else {
+        const by = holder() === this.#opened.peer ? 'yours already' : 'taken';
+        const isTaken = (): boolean => this.#map.bookingOf(seat) !== undefined;
+        this.#status.say(`Refused: seat ${seat} is ${by}.`, isTaken);
+      }
     } catch (error) {
-      sayError(error);
+      this.#sayError(error);
     }
   }
 
   async #freeAll(): Promise<void> {
     try {
       await this.#opened.seats.where({}).delete();
-      say('All seats are free.');
+      this.#status.say('All seats are free.', () => this.#map.freeSeats.length === SEAT_COUNT);
     } catch (error) {
-      sayError(error);
+      this.#sayError(error);
     }
   }
-}
 
-function say(text: string): void {
-  find('#seats-status', HTMLElement).textContent = text;
-}
-
-function sayError(error: unknown): void {
-  say(inWords(error));
+  /** An error that came while the page waited for others ends with that wait. */
+  readonly #sayError = (error: unknown): void => {
+    this.#status.say(inWords(error), () => this.#isWaiting);
+  };
 }

@@ -8,6 +8,7 @@ const WAVE = { handler: 'demo-wave/1', timeoutMs: 5_000 };
 /** Interval between summaries; each costs one message per tab. */
 const LOOK_MS = 2_500;
 const WAVE_MS = 4_000;
+const WAVE_MARK = 'Here! ';
 /** Maximum number of tabs with a button. */
 const TABS_MAX = 24;
 
@@ -81,13 +82,13 @@ export function answerSummaries(ring: Tabring, { isTab }: { readonly isTab: bool
 /** Marks this tab's title for a moment, so that the user can find it. */
 function answerWaves(ring: Tabring): void {
   const said = find('#wave', HTMLElement);
-  const title = document.title;
+  const unmarked = (): string => document.title.replace(WAVE_MARK, '');
   let timer: ReturnType<typeof setTimeout> | undefined;
   ring.handle(WAVE.handler, (_payload, from) => {
     said.textContent = `${peerName(from)} pinged this tab.`;
-    document.title = `Here! ${title}`;
+    document.title = WAVE_MARK + unmarked();
     clearTimeout(timer);
-    timer = setTimeout(() => (document.title = title), WAVE_MS);
+    timer = setTimeout(() => (document.title = unmarked()), WAVE_MS);
     return null;
   });
 }

@@ -125,6 +125,12 @@ export class Page {
       this.#button(id).addEventListener('click', () => {
         act(this.#world);
         this.showFigures();
+
+        // A button that has disabled itself would drop the keyboard's focus.
+        if (!this.#button(id).disabled) return;
+        const group = this.#button(id).closest('fieldset');
+        const next = group?.querySelector<HTMLElement>('button:enabled') ?? this.#button('reset');
+        next.focus();
       });
     };
     on('cut-2', world => world.cut(2));

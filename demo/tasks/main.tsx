@@ -9,7 +9,7 @@ import { Board } from './board.tsx';
 import { describeConflict } from './describe-conflict.ts';
 import { VIEW_PREFIX } from './read-link.tsx';
 import { ReaderBoard } from './reader-board.tsx';
-import { boardOptions, isShared, SharedBoard } from './shared-board.tsx';
+import { boardOptions, isShared, redirectToNewBoard, SharedBoard } from './shared-board.tsx';
 import { StoredData } from './stored-data.tsx';
 
 const options = boardOptions(pageOptions('tasks'));
@@ -45,8 +45,9 @@ find('ring-status', RingStatusElement).describe = describeConflict;
 addEventListener('hashchange', () => location.reload());
 const isReader = location.hash.startsWith(VIEW_PREFIX);
 // The page's hints say how to edit.
-for (const hint of ['.lead b', '#editing']) find(hint, HTMLElement).hidden = isReader;
-createRoot(find('#board', HTMLElement)).render(
+for (const hint of ['.lead', '#editing']) find(hint, HTMLElement).hidden = isReader;
+const hasServer = options.signaling !== undefined;
+const page = (
   <StrictMode>
     {isReader ? (
       <ReaderBoard
@@ -55,9 +56,10 @@ createRoot(find('#board', HTMLElement)).render(
       />
     ) : (
       <>
-        <SharedBoard hasServer={options.signaling !== undefined} />
+        <SharedBoard hasServer={hasServer} />
         <App />
       </>
     )}
-  </StrictMode>,
+  </StrictMode>
 );
+if (!redirectToNewBoard(hasServer)) createRoot(find('#board', HTMLElement)).render(page);

@@ -30,12 +30,14 @@ export class Narrator {
   readonly #lost = new Set<PeerId>();
   /** The peers of the last survey, without adopted ones. */
   #running: readonly PeerId[] | undefined;
+  #ownId: PeerId;
   #surveyedPeers = '';
   #lastText = '';
   #reading: Promise<void> | undefined;
 
   constructor(ring: Tabring, options: NarratorOptions) {
     this.#ring = ring;
+    this.#ownId = ring.id;
     this.#options = options;
   }
 
@@ -69,13 +71,26 @@ export class Narrator {
     this.#options.say(`${peerName(peer)} crashed.`);
   }
 
+  /** A page that returns from the back/forward cache may be a new peer. The former one is then no news to it. */
+  #followOwnId(): void {
+    if (this.#ring.id === this.#ownId) return;
+
+    this.#ownId = this.#ring.id;
+    this.#running = undefined;
+    this.#lost.clear();
+    this.#options.say(`This tab is back, as the new peer ${peerName(this.#ownId)}.`);
+  }
+
   async #poll(): Promise<void> {
+    this.#followOwnId();
+
     const { pred, successors, members: known } = this.#ring.snapshot();
     const peers = JSON.stringify([pred, successors, known.map(({ ref }) => ref)]);
     if (peers === this.#surveyedPeers && this.#lost.size === 0) return;
     const before = this.#running;
     const members = await this.#ring.survey();
     if (before !== this.#running) return; // The survey may lack the peers that were added meanwhile.
+    if (this.#ring.id !== this.#ownId) return; // The survey has waited for a restart.
     const skipped = this.#skippedBy(members);
     this.#surveyedPeers = skipped.length > 0 ? '' : peers;
 

@@ -75,6 +75,7 @@ export class RingOverviewElement extends BaseElement {
   #drawn: ReadonlyMap<PeerId, Drawn> = new Map();
   #palette: Palette | undefined;
   #paletteMs = -Infinity;
+  #darkScheme: MediaQueryList | undefined;
   #wordsMs = -Infinity;
   #isStale = true;
   #hovered: PeerId | null = null;
@@ -87,10 +88,13 @@ export class RingOverviewElement extends BaseElement {
   override connectedCallback(): void {
     super.connectedCallback();
     this.#follow();
+    this.#darkScheme = matchMedia('(prefers-color-scheme: dark)');
+    this.#darkScheme.addEventListener('change', this.#onSchemeChange);
   }
 
   override disconnectedCallback(): void {
     super.disconnectedCallback();
+    this.#darkScheme?.removeEventListener('change', this.#onSchemeChange);
     this.#stop?.();
     this.#stop = undefined;
     clearTimeout(this.#tellTimer);
@@ -241,6 +245,12 @@ export class RingOverviewElement extends BaseElement {
     context.setTransform(scale, 0, 0, scale, 0, 0);
     return context;
   }
+
+  /** A canvas keeps its colours, and a source that stands still causes no new drawing. */
+  readonly #onSchemeChange = (): void => {
+    this.#paletteMs = -Infinity;
+    this.#frame.request();
+  };
 
   #colours(nowMs: number): Palette {
     const probe = this.renderRoot.querySelector<HTMLElement>('.probe');

@@ -98,14 +98,14 @@ function vote(trace: CommitTrace, flights: readonly Flight[]): Part {
   const refusers = new Set(flights.filter(flight => flight.isRefusal).map(({ from }) => from));
   const all = new Set(trace.items.flatMap(item => item.participants));
   const no = refusers.size > 0 ? `, ${refusers.size} of them against` : '';
-  const text = `${voters.size} of ${all.size} peers voted${no}. A unanimous vote decides.`;
+  const text = `${voters.size} of ${all.size} peers voted${no}. If all agree in time, that decides.`;
   return { name: 'vote', title: 'Vote', text, flights };
 }
 
 /** The phase that follows if a participant disagreed or did not answer in time. */
 function accepted(trace: CommitTrace, atMs: number): Part {
   const text =
-    'The vote was not unanimous in time, so the replicas of the first key accept the majority’s result.';
+    'They did not all agree in time, so the replicas of the first key accept the majority’s result.';
   return { name: 'accepted', title: 'Accepted', text, flights: toHome(trace, atMs) };
 }
 

@@ -155,6 +155,10 @@ async function checkInvitation(page: Page): Promise<void> {
   assert.equal(await page.evaluate(() => document.activeElement?.id), 'invite');
 }
 
+/** Playwright pauses a page while it attaches to its popup. Chromium reports a callback that falls into that pause. */
+const PAUSED_OPENER =
+  "Failed to execute 'open' on 'Window': The provided callback is no longer runnable";
+
 describe('every page of the demo', () => {
   let lab: Lab;
   let browser: TabBrowser;
@@ -179,7 +183,11 @@ describe('every page of the demo', () => {
         assert.equal(await page.locator('header [aria-current]').textContent(), name);
         await visit(page, open);
       } finally {
-        for (const tab of tabs) await tab.close();
+        for (const tab of tabs) {
+          await tab.close();
+          const errors = tab.errors.splice(0);
+          tab.errors.push(...errors.filter(error => !error.includes(PAUSED_OPENER)));
+        }
       }
     });
   }

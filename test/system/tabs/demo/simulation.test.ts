@@ -102,6 +102,7 @@ describe('the page of the simulation', () => {
         await pressButton(tab, 'cut-2');
         await untilFigure(tab, 'rings', '^2$');
         await pressButton(tab, 'heal');
+        assert.equal(await tab.evaluate(() => document.activeElement?.id), 'cut-2');
         await untilFigure(tab, 'merge', '^[0-9.]+ s$');
         await untilFigure(tab, 'rings', '^1$');
         await untilFigure(tab, 'branches', '^0$');

@@ -42,6 +42,13 @@ async function untilNarrated(tab: Tab, text: string): Promise<void> {
   });
 }
 
+/** Runs in the page. Notes when the tab has adopted the peer of another page, and that peer has handed everything over. */
+function recordRetirement(): void {
+  document.querySelector('tab-ring')!.ring!.on('adoption', ({ phase }) => {
+    if (phase === 'handedOver') document.body.dataset.retired = '';
+  });
+}
+
 async function pressNext(page: Page): Promise<void> {
   await page.keyboard.press('Tab');
   await page.keyboard.press('Enter');
@@ -104,7 +111,7 @@ describe('the theatre of the first page', () => {
       assert.deepEqual(await bookedSeats(tab, 1), [own]);
       await page.getByText('Seat 12 is yours').waitFor();
       await page.keyboard.press('Enter');
-      await page.getByText('Refused: seat 12 is taken.').waitFor();
+      await page.getByText('Refused: seat 12 is yours already.').waitFor();
 
       await page.keyboard.press('Tab');
       await pressNext(page);
@@ -202,6 +209,41 @@ describe('the theatre of the first page', () => {
       await untilNarrated(first, 'Repaired');
       await seat(first).click();
       await first.page.getByText('Refused: seat 7 is taken.').waitFor();
+    }));
+
+  it('takes back a report that another tab has made untrue, and follows its new name after Back', () =>
+    withBrowser({ lifecycle: true }, async (browser, lab) => {
+      const first = await openFirstPage(browser);
+      const second = await openFirstPage(browser);
+
+      await button(second.page, 'Seat 4, free').click();
+      await bookedSeats(second, 1);
+      await second.page.getByText('Seat 4 is yours').waitFor();
+      await first.page.bringToFront();
+      await bookedSeats(first, 1);
+      await button(first.page, 'Free all seats').click();
+      await second.page.bringToFront();
+      await second.page.getByText('Press a seat to book it').waitFor();
+
+      // The first tab takes over the replicas of the cached page, which then returns as a new peer.
+      await second.waitFor(
+        () => document.querySelector('tab-ring')!.ring!.snapshot().replicas.activeCells > 0,
+      );
+      const former = await second.page.locator('#own-name').innerText();
+      await first.evaluate(recordRetirement);
+      await second.page.goto(new URL('/demo/simulation/style.css', lab.url).href);
+      await first.page.bringToFront();
+      await first.page.locator('body[data-retired]').waitFor();
+      await second.page.bringToFront();
+      await second.page.goBack({ waitUntil: 'commit' });
+
+      await second.waitFor(
+        old => {
+          const name = document.querySelector('#own-name')?.textContent;
+          return name && name !== old && document.title === `${name} · tabring`;
+        },
+        { arg: former, what: 'the new name in the header and the title', timeoutMs: TIMEOUT_MS },
+      );
     }));
 });
 

@@ -96,9 +96,9 @@ describe('a read link', () => {
   it('is offered by the task board, whose reader has no control that writes', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {
       const { page } = await browser.openTab(
-        `/demo/tasks/index.html?signaling=${lab.signaling.url}`,
+        // The first page links to this fragment.
+        `/demo/tasks/index.html?signaling=${lab.signaling.url}#new`,
       );
-      await page.getByRole('button', { name: 'New shared board' }).click();
       await page.getByRole('button', { name: 'Copy a read-only link' }).click();
       const link = await page.getByLabel('Read-only link').inputValue();
       const { page: reader } = await browser.openTab(link, await browser.newContext());
