@@ -8,8 +8,7 @@ import type {
 
 type Listener = (changes: readonly StoreChange[]) => void;
 
-const changeTo = (value: number): StoreChange =>
-  ({ sortKey: 'row', value, isGap: false }) as StoreChange;
+const changeTo = (value: number): StoreChange => ({ sortKey: 'row', value, isGap: false });
 
 /** Each run has one row, and that row's value is its digest. `checkpoint` stands for the store's search for a moment. */
 function storeWith(checkpoint: (report: (run: string, value: number) => void) => string[]) {
