@@ -81,6 +81,9 @@ class Tab {
 
   async begin(): Promise<void> {
     this.bootstrap = new ForgetfulBootstrap(this.bootstraps);
+    const restart = (): void => {
+      if (this.#session === session) void this.#restart();
+    };
     const session: PageSession = new PageSession({
       network: this.#network,
       degree: 3,
@@ -100,9 +103,8 @@ class Tab {
       onStoreProblem: error => expect.fail(error.message),
       onStoreRoom: () => {},
       onFatal: error => expect.fail(error.message),
-      onRestart: () => {
-        if (this.#session === session) void this.#restart();
-      },
+      onRestart: restart,
+      onOtherRing: restart,
       onOtherRelease: () => {},
       onTrace: () => {},
     });
