@@ -409,7 +409,10 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
     await this.#writeGroup(changed);
     if (mayShrink && !journal.isFolding && !journal.isFilled) {
       const surplus = this.#reserve.requestsAfter(journal.folded);
-      if (surplus.length > 0) await this.#resizeReserve(changed, surplus);
+      if (surplus.length > 0) {
+        await this.#resizeReserve(changed, surplus);
+        this.#reclaimer.onShrunk();
+      }
     }
     if (!isTight && this.#journal?.isDue) void this.#fold();
     else this.#foldSoon();

@@ -43,6 +43,14 @@ export class Reclaimer {
     if (this.#hasWritten || performance.now() - this.#startMs > REST_MS) this.start();
   }
 
+  /**
+   * Many small values are gone. A store that was full is still near its quota, and may have taken their deletion without a
+   * refusal. Any other store leaves the work to Chromium.
+   */
+  onShrunk(): void {
+    if (this.#startMs > -Infinity) this.start();
+  }
+
   /** Runs all rounds from now on, also if some are under way. */
   start(): void {
     this.#startMs = performance.now();

@@ -474,19 +474,47 @@ describe('IndexedDbStore', () => {
       expect((await store.open()).incarnation).to.equal(1);
     });
 
+    /** Counts the rounds of `Reclaimer`, until the stubs are restored. */
+    function countRounds(): { count: number } {
+      const rounds = { count: 0 };
+      const original = indexedDB.deleteDatabase.bind(indexedDB);
+      stubs.replace(indexedDB, 'deleteDatabase', scratch => {
+        if (scratch === 'tabring-reclaim') rounds.count += 1;
+        return original(scratch);
+      });
+      return rounds;
+    }
+
     it('reclaims room again whenever an `open` finds none, without a write in between', async () => {
       const store = await storeWith('a');
       refuseWrites(stubs);
-      const original = indexedDB.deleteDatabase.bind(indexedDB);
-      let roundCount = 0;
-      stubs.replace(indexedDB, 'deleteDatabase', scratch => {
-        if (scratch === 'tabring-reclaim') roundCount += 1;
-        return original(scratch);
-      });
+      const rounds = countRounds();
       for (const wantedCount of [5, 7]) {
         await expectCode(store.open(), 'store-full');
-        await until(() => roundCount >= wantedCount);
+        await until(() => rounds.count >= wantedCount);
       }
+    });
+
+    it('reclaims the room of small values that are deleted after it has accepted writes again', async () => {
+      const keys = Array.from({ length: 20 }, (_, i) => `value ${i}`);
+      const values = keys.map(key => put('items', key, new Uint8Array(40_000)));
+      const store = new IndexedDbStore({ network: NETWORK, peer, layout: { journalBytes: 1 } });
+      stores.push(store);
+      await store.open();
+      await store.write(values, 'strict');
+
+      refuseWrites(stubs);
+      const afterRefusal = countRounds();
+      await expectCode(store.write([put('items', 'b', 1)], 'strict'), 'store-full');
+      await until(() => afterRefusal.count === 5);
+      stubs.restore();
+      await store.open();
+
+      // A journal that outgrows the blocks is compacted at once.
+      const afterDeletion = countRounds();
+      const deletions = keys.map(key => remove('items', key));
+      await store.write([...deletions, put('items', 'b', new Uint8Array(10_000))], 'strict');
+      await until(() => afterDeletion.count > 0);
     });
   });
 
