@@ -44,7 +44,7 @@ describe('ContactFinder', () => {
       clock: { now: () => 0, after },
       ended: ended.signal,
       own: () => ({ peer }),
-      onRestart: () => void restarts.push(keeper.isAboutToContinue),
+      onOtherRing: () => void restarts.push(keeper.isAboutToContinue),
     } as unknown as ContactFinderOptions).overAlone();
     expect(restarts).to.deep.equal([false]);
   });
@@ -80,7 +80,7 @@ describe('ContactFinder', () => {
       ended: new AbortController().signal,
       own: () => ({ peer: { ring: { state }, keeper }, step, addLink }),
       rescuing: () => null,
-      onRestart: () => steps.push('restarts'),
+      onOtherRing: () => steps.push('restarts'),
     } as unknown as ContactFinderOptions).onIsolated();
     return steps;
   }
