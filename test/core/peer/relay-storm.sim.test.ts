@@ -43,7 +43,7 @@ describe('relays that crash, where half of all pairs cannot link', () => {
       const hub = 1 + random.below(2);
       const plan = crashes(hub, random);
       const relays = new Set<number>();
-      const { found, faults } = runOverlay({
+      const { found, faults, work } = runOverlay({
         nodes: NODES,
         seed,
         durationMs: STORM_MS,
@@ -61,7 +61,8 @@ describe('relays that crash, where half of all pairs cannot link', () => {
         },
       });
       expect(found).to.deep.equal([]);
-      expect(faults.crash).to.be.above(0);
+      // A planned crash is skipped if the workload has just crashed that peer in a commit.
+      expect((faults.crash ?? 0) + (work['aimedCrashes'] ?? 0)).to.be.above(0);
       const isHit = plan.some(fault => fault.kind === 'crash' && relays.has(fault.place));
       expect(isHit, 'a relay has crashed').to.equal(true);
     });
