@@ -18,9 +18,14 @@ export const reunionsArea: Area = {
     },
     'src/services/collections/ring/constraints/constraint-upkeep.ts': {
       'chosen-deletion-leaves-children': {
-        source: `if (one.constraint.onDelete && (await this.#resumeCascade(breach.id))) continue;`,
+        source: `if (onDelete && (await this.#resumeCascade(breach.id, one.name, collection))) continue;`,
         replacement: ``,
         why: 'A person chooses the deletion of an order, and all its lines become orphans.',
+      },
+      'resumed-cascade-gets-no-veto': {
+        source: `if (key !== null) await noteResumedCascade(context, tx, { collection, key });`,
+        replacement: ``,
+        why: 'An order stays, and loses the lines that a later continuation has deleted for its sake.',
       },
     },
     'src/core/replication/lineage/changes/due-changes.ts': {

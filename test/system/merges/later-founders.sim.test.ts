@@ -28,6 +28,16 @@ async function foundTwice(people: People): Promise<Tabring> {
   return people.come('eve');
 }
 
+/** Eve comes, and crashes while her network merges into Bob's. */
+async function cutOffMerge(people: People, eve: Tabring, bob: Tabring): Promise<void> {
+  const { sim } = people;
+  const coming = people.come('eve');
+  await until(sim, () => bob.get('other'), { everyMs: 5 });
+  for (const peer of sim.livePeers) if (peer.peer?.keeper?.isClosing) sim.crash(peer);
+  await coming;
+  expect(await bob.lineage.hasMerged(eve.lineage.id)).to.equal(false);
+}
+
 describe('a later founder that meets a continuation (simulated)', function () {
   this.timeout(120_000);
 
@@ -52,6 +62,39 @@ describe('a later founder that meets a continuation (simulated)', function () {
     });
   });
 
+  it('undoes no later edit or deletion of a row when it reaches the root before that continuation', () => {
+    const people = new People({ hasManyFounders: true });
+    const { sim } = people;
+    return people.play(async () => {
+      const eve = await foundTwice(people);
+      await eve.put('other', 'Eve');
+      await accountsOf(eve).insertAll(['deleted', 'edited'].map(id => ({ id, sum: 10 })));
+      await people.go('eve');
+
+      const bob = await people.come('bob');
+      await bob.continueWithout();
+      await cutOffMerge(people, eve, bob);
+      const bobs = accountsOf(bob);
+      await until(sim, async () => (await idsIn(bobs)).length === 3);
+      await Promise.all([bobs.delete('deleted'), bobs.update('edited', { sum: 15 })]);
+      await people.crash('bob', 'eve');
+
+      await people.come('cem');
+      const ann = await people.come('ann');
+      await people.returnTo(ann, 'eve');
+      const accounts = accountsOf(ann);
+      await accounts.ready();
+      expect(await idsIn(accounts)).to.deep.equal(['deleted', 'edited', 'first']);
+
+      await people.returnTo(ann, 'bob');
+      await accounts.ready();
+      expect(await accounts.where({}).all()).to.deep.equal([
+        { id: 'edited', sum: 15 },
+        { id: 'first', sum: 1 },
+      ]);
+    });
+  });
+
   it('undoes no later edit or deletion when it repeats a merge that was cut off', () => {
     const people = new People({ hasManyFounders: true });
     const { sim } = people;
@@ -63,11 +106,7 @@ describe('a later founder that meets a continuation (simulated)', function () {
       await people.go('eve');
       const bob = await people.come('bob');
       await bob.continueWithout();
-      const coming = people.come('eve');
-      await until(sim, () => bob.get('other'), { everyMs: 5 });
-      for (const peer of sim.livePeers) if (peer.peer?.keeper?.isClosing) sim.crash(peer);
-      await coming;
-      expect(await bob.lineage.hasMerged(eve.lineage.id)).to.equal(false);
+      await cutOffMerge(people, eve, bob);
       await until(sim, async () => (await idsIn(accountsOf(bob))).length > ids.length);
       await Promise.all([bob.delete('other'), accountsOf(bob).delete('deleted early')]);
       await people.come('cem');

@@ -219,7 +219,8 @@ export async function openPage(ring: Tabring, options: PageOptions) {
       outcome: Outcome;
       sums: Record<string, unknown>;
       faults: string[];
-      orderFaults: string[];
+      /** Other lost data, which a tab of release 0.5.0 may cause. */
+      losses: string[];
       conflictCount: number;
       listedKeys: unknown[];
     }> {
@@ -241,7 +242,7 @@ export async function openPage(ring: Tabring, options: PageOptions) {
         }
       }
       const faults: string[] = [];
-      const { all: allOrders, faults: orderFaults } = await orders.audit();
+      const { all: allOrders, faults: losses } = await orders.audit();
       for (const { id, note } of allOrders) hold(`${id}.note`, note);
       for (const shelf of [0, 1, 2]) {
         const [indexed, rows] = [
@@ -259,10 +260,14 @@ export async function openPage(ring: Tabring, options: PageOptions) {
           .map(digit => ring.partition(`tabring/attachments/${digit}`).range()),
       );
       const pinned = JSON.stringify(holdings);
-      for (const card of [...all, ...conflicts.map(({ other }) => other)] as (Card | undefined)[]) {
-        if (card?.photo && !pinned.includes(card.photo.id)) {
-          faults.push(`the photo of ${card.id} has no pin`);
-        }
+      const unpinned = (card: Card | undefined): string[] =>
+        card?.photo && !pinned.includes(card.photo.id)
+          ? [`the photo of ${card.id} has no pin`]
+          : [];
+      faults.push(...all.flatMap(unpinned));
+      // A tab of 0.5.0 offers a row as a key. If the receiver no longer has its run, it lists a key, which holds no files.
+      for (const { kind, other } of conflicts) {
+        (kind === 'key' ? losses : faults).push(...unpinned(other as Card | undefined));
       }
       const losersOf = (cell: string): (string | null)[] => {
         const [subject, field = ''] = cell.split('.');
@@ -285,7 +290,7 @@ export async function openPage(ring: Tabring, options: PageOptions) {
         },
         sums: { likes: await ring.get('likes'), ...Object.fromEntries(balances) },
         faults,
-        orderFaults,
+        losses,
         conflictCount: conflicts.length,
         listedKeys: conflicts.map(({ key }) => key),
       };

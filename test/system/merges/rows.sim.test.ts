@@ -103,6 +103,47 @@ describe('rows after a merge (simulated)', function () {
       });
     }
 
+    it('keep the children of a kept parent if a later continuation has finished its cascade', () => {
+      const people = new People();
+      return people.play(async () => {
+        const first = await people.come('ann');
+        for (const who of ['bob', 'cem']) await people.come(who);
+        await fillShop(shopOf(first));
+        await people.go('cem', 'bob');
+        await shopOf(first).orders.update(1, { isSent: true });
+        await people.go('ann');
+        await people.continueAlone('bob', ring => shopOf(ring).orders.update(1, { isPaid: true }));
+        await people.continueAlone('cem', ring => shopOf(ring).orders.delete(1));
+
+        // Bob's continuation keeps the order and its children. A page without the children then chooses the deletion.
+        const merged = await people.come('bob');
+        await people.returnTo(merged, 'cem');
+        await shopOf(merged).notes.ready();
+        await people.crash('bob', 'cem');
+        await people.come('cem');
+        const choosing = await people.come('bob');
+        const [{ id } = { id: '' }] = await choosing.conflicts();
+        await choosing.resolveConflict(id, 'other');
+        await people.until(async () => !(await collection(choosing, 'orders').get(1)));
+        await people.crash('bob', 'cem');
+
+        await people.continueAlone('cem', async ring => {
+          const { notes } = shopOf(ring);
+          await people.until(async () => (await idsIn(notes)).length === 1);
+        });
+
+        const ring = await people.come('ann');
+        for (const who of ['cem', 'bob']) await people.returnTo(ring, who);
+        const { orders, lines, notes } = shopOf(ring);
+        await notes.ready();
+        expect(await Promise.all([orders, lines, notes].map(idsIn))).to.deep.equal([
+          [1, 2],
+          [10, 20],
+          [100, 200],
+        ]);
+      });
+    });
+
     it('keep a child whose insertion and deletion wait together', () => {
       const people = new People();
       const ids = [1, 2, 3, 4, 5, 6, 7, 8];

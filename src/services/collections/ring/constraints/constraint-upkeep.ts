@@ -12,12 +12,12 @@ import { declaredChildren } from '../../support/opened-collections.ts';
 import { historians } from '../../support/row-changes.ts';
 import { BACKGROUND } from '../../support/store.ts';
 import { findIndex, type IndexDeclaration, type SchemaRecord } from '../layout.ts';
-import { wasKeptForParent } from '../merges/cascades.ts';
+import { noteResumedCascade, wasKeptForParent } from '../merges/cascades.ts';
 import { recordBreach } from '../merges/row-conflicts.ts';
 import type { Declared, OperationContext } from '../operation-context.ts';
 import { applySteps } from '../writes/row-operations.ts';
 import { sortListed } from './span-upkeep.ts';
-import { findViolations, type Violation } from './violations.ts';
+import { findViolations, keyOf, type Violation } from './violations.ts';
 
 /** The last merge and the version after which all rows were checked against a reference. */
 type Audited = { readonly merged: Value; readonly version: number };
@@ -105,7 +105,8 @@ export class ConstraintUpkeep {
     if (merged === due.merged && version >= due.version) return;
     for (const { row } of await findViolations(context, [one], BACKGROUND)) {
       const breach = { id: row[key] as RowId, field: one.name, code: 'not-found' } as const;
-      if (one.constraint.onDelete && (await this.#resumeCascade(breach.id))) continue;
+      const { collection, onDelete } = one.constraint;
+      if (onDelete && (await this.#resumeCascade(breach.id, one.name, collection))) continue;
       const stored = (await validator.accept(row)).row;
       await asUpkeep(store).transaction(
         tx => recordBreach(layout, tx, { ...breach, row: stored }),
@@ -119,13 +120,20 @@ export class ConstraintUpkeep {
     );
   }
 
-  /** A merge has kept this orphan only for its parent, whose deletion a person has chosen since. Returns whether it is gone. */
-  async #resumeCascade(id: RowId): Promise<boolean> {
+  /**
+   * A merge has kept this orphan only for its parent, whose deletion a person has chosen since. Its `field` refers to
+   * `collection`. Returns whether it is gone.
+   */
+  async #resumeCascade(id: RowId, field: string, collection: string): Promise<boolean> {
     const context = this.#context;
     const deleting = asUpkeep(context.store).transaction(async tx => {
       const row = (await context.layout.rows.locate(tx, rowKey(id))).value as StoredRow | undefined;
       if (!row) return true;
       if (!(await wasKeptForParent(tx, context.name, { id, row }))) return false;
+
+      const key = keyOf(row[field]);
+      if (key !== null) await noteResumedCascade(context, tx, { collection, key });
+
       context.onWrite(rowKey(id), true);
       historians.get(context.store)?.begin(tx, null);
       await applySteps(context, tx, [{ id, change: async () => undefined }]);

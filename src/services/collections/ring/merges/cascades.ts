@@ -4,10 +4,13 @@ import {
   digestOfState,
   encodeValue,
   FINAL,
+  inherit,
   isCopy,
   isSameState,
+  newStep,
   NOTICE,
   rowRecord,
+  tagOfLineage,
   type Due,
   type Trail,
 } from '../../../../kit/changes.ts';
@@ -20,7 +23,8 @@ import { findIndex } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { otherCollection } from '../constraints/other-collections.ts';
 import { keyOf } from '../constraints/violations.ts';
-import { trailIn } from './row-trails.ts';
+import { putTrail, trailIn } from './row-trails.ts';
+import { unlessWithoutCopy } from './without-copy.ts';
 
 /*
  * A cascade reaches a merge as separate deletions, which different collections apply at different times. A row whose
@@ -53,6 +57,27 @@ export async function wasKeptForParent(
   return [...receipts].some(
     ([name, { own }]) => name.startsWith(KEPT) && isSameState(own, encodeValue(row)),
   );
+}
+
+/**
+ * Notes that this continuation deletes a row because its parent is gone. Another lineage may have deleted the parent, and a
+ * veto holds only against the same author. So the continuation adds a step without an effect to the parent's trail.
+ */
+export async function noteResumedCascade(
+  { store }: OperationContext,
+  tx: StoreTransaction,
+  parent: { readonly collection: string; readonly key: string },
+): Promise<void> {
+  if (!store.lineage?.isContinuation) return;
+  const step = newStep(`${tagOfLineage(store.lineage.id)}.cascade`, FINAL, null, null);
+
+  const trail = await unlessWithoutCopy(store, trailIn(tx, parent.collection, parent.key), null);
+  if (!trail || trail.receipts.has(step.id)) return;
+
+  // The last step is the base of the continuation's next change.
+  trail.steps.unshift(step);
+  inherit(trail, [step]);
+  putTrail(tx, parent.collection, parent.key, trail);
 }
 
 /** Resolves when the declared parent collections have applied what they can. */

@@ -1,4 +1,5 @@
 import {
+  closeOwnStep,
   digestOfState,
   encodeValue,
   FINAL,
@@ -11,7 +12,7 @@ import {
   UNKNOWN,
 } from '../../../../kit/changes.ts';
 import { listConflict } from '../../../../kit/conflicts.ts';
-import { rowKey, type NewRow } from '../../model/index-entry.ts';
+import { rowKey, type NewRow, type StoredRow } from '../../model/index-entry.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { cascadeTargets } from './cascades.ts';
@@ -22,25 +23,29 @@ import { unlessWithoutCopy } from './without-copy.ts';
  * If a founder's merge into a continuation is cut off, the founder sends its rows again, perhaps to the lineage into which
  * that continuation has merged. That lineage may have changed or deleted them since. So a continuation stores a notice
  * for each row that it takes over, and passes it on.
+ *
+ * The founder's row may also reach that lineage first. So the continuation ends its step with the taken row, and a later
+ * edit or deletion is a step of its own. One step for an insertion and its deletion would show no change.
  */
 
-/** Whether this row of the run has been taken over before, and the function that notes it. */
+/** Whether this row of the run has been taken over before, and the function that notes it with the resulting row. */
 export async function readTaken(
   { store, name, layout }: OperationContext,
   tx: StoreTransaction,
   run: string,
   { id, row }: NewRow,
-): Promise<{ readonly isRepeat: boolean; note(): void }> {
+): Promise<{ readonly isRepeat: boolean; note(result: StoredRow | undefined): void }> {
   const trail = await unlessWithoutCopy(store, trailIn(tx, name, rowKey(id)), null);
   // A rebuild moves the same row again, but into another map.
   const move = tagOfLineage(`${run} ${layout.rows.name} ${digestOfState(encodeValue(row))}`);
   const isRepeat = trail !== null && hasNotice(trail, move);
-  const note = (): void => {
+  const note = (result: StoredRow | undefined): void => {
     if (!trail || isRepeat || !store.lineage?.isContinuation) return;
     const notice = { ...newStep(NOTICE + move + NOTICE, FINAL, null, null), own: UNKNOWN };
     // The last step is the base of the continuation's next change.
     trail.steps.unshift(notice);
     inherit(trail, [notice]);
+    if (result) closeOwnStep(trail, tagOfLineage(store.lineage.id), encodeValue(result));
     putTrail(tx, name, rowKey(id), trail);
   };
   return { isRepeat, note };
