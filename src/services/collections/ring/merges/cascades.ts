@@ -4,7 +4,6 @@ import {
   digestOfState,
   encodeValue,
   FINAL,
-  inherit,
   isCopy,
   isSameState,
   newStep,
@@ -23,7 +22,7 @@ import { findIndex } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { otherCollection } from '../constraints/other-collections.ts';
 import { keyOf } from '../constraints/violations.ts';
-import { putTrail, trailIn } from './row-trails.ts';
+import { addStepWithoutEffect, putTrail, trailIn } from './row-trails.ts';
 import { unlessWithoutCopy } from './without-copy.ts';
 
 /*
@@ -74,9 +73,7 @@ export async function noteResumedCascade(
   const trail = await unlessWithoutCopy(store, trailIn(tx, parent.collection, parent.key), null);
   if (!trail || trail.receipts.has(step.id)) return;
 
-  // The last step is the base of the continuation's next change.
-  trail.steps.unshift(step);
-  inherit(trail, [step]);
+  addStepWithoutEffect(trail, step);
   putTrail(tx, parent.collection, parent.key, trail);
 }
 

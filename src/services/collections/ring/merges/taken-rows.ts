@@ -4,7 +4,6 @@ import {
   encodeValue,
   FINAL,
   hasNotice,
-  inherit,
   newStep,
   noteResult,
   NOTICE,
@@ -16,7 +15,7 @@ import { rowKey, type NewRow, type StoredRow } from '../../model/index-entry.ts'
 import type { StoreTransaction } from '../../support/store.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { cascadeTargets } from './cascades.ts';
-import { putTrail, trailIn } from './row-trails.ts';
+import { addStepWithoutEffect, putTrail, trailIn } from './row-trails.ts';
 import { unlessWithoutCopy } from './without-copy.ts';
 
 /*
@@ -42,9 +41,7 @@ export async function readTaken(
   const note = (result: StoredRow | undefined): void => {
     if (!trail || isRepeat || !store.lineage?.isContinuation) return;
     const notice = { ...newStep(NOTICE + move + NOTICE, FINAL, null, null), own: UNKNOWN };
-    // The last step is the base of the continuation's next change.
-    trail.steps.unshift(notice);
-    inherit(trail, [notice]);
+    addStepWithoutEffect(trail, notice);
     if (result) closeOwnStep(trail, tagOfLineage(store.lineage.id), encodeValue(result));
     putTrail(tx, name, rowKey(id), trail);
   };
