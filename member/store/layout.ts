@@ -14,8 +14,12 @@ const LEVELDB = '.indexeddb.leveldb';
 export function levelDbsOf(data: string, known: object): string[] {
   const names = namesIn(join(data, DATABASES));
   return [...new Set([...names, ...Object.keys(known)])].filter(
-    name => name.endsWith(LEVELDB) && !names.includes(name.slice(0, -LEVELDB.length)),
+    name => isLevelDb(name) && !names.includes(name.slice(0, -LEVELDB.length)),
   );
+}
+
+export function isLevelDb(name: string): boolean {
+  return name.endsWith(LEVELDB);
 }
 
 /** Whether Chromium keeps an origin of this profile in SQLite, in a folder such as `https_example.org_0`. */

@@ -1,7 +1,9 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Cursor, Malformed, unlessMalformed } from './cursor.ts';
-import { readLog, type Log } from './log-file.ts';
+import { unlessMalformed } from './cursor.ts';
+import { namesIn } from './layout.ts';
+import { readLog } from './log-file.ts';
+import { versionsOf, type Version } from './manifest.ts';
 import { checkTable } from './table-file.ts';
 
 /** The number of a new database's first log. */
@@ -18,17 +20,13 @@ export type Remedy =
 
 export type Damage = { readonly file: string; readonly text: string; readonly remedy?: Remedy };
 
+/** A file loses its bytes from this offset on. */
+export type Cut = { readonly file: string; readonly at: number };
+
 export type Examination =
   | { readonly damage: Damage }
   /** `torn`: the files that must be cut before the browser opens them. */
-  | { readonly torn: readonly { readonly file: string; readonly at: number }[] };
-
-type Manifest = {
-  readonly log: number;
-  readonly tables: ReadonlyMap<number, number>;
-  /** The tables have no change with a higher number. */
-  readonly sequence: number;
-};
+  | { readonly torn: readonly Cut[] };
 
 /** A write begins with the number of its first change, in eight bytes, and the count of its changes, in four. */
 const WRITE_HEADER_BYTES = 12;
@@ -38,23 +36,22 @@ const WRITE_HEADER_BYTES = 12;
  * Changes nothing.
  */
 export function examine(folder: string, reached: Position | undefined): Examination {
-  const names = existsSync(folder) ? readdirSync(folder) : [];
+  const names = namesIn(folder);
   const read = (name: string): Buffer => readFileSync(join(folder, name));
   const logs = logsAmong(names);
   // A crash during the database's creation leaves no more than a manifest.
   const isEmpty = logs.length === 0 && !names.some(name => name.endsWith('.ldb'));
   if (isEmpty) return reached ? damage('', 'is missing or empty') : { torn: [] };
 
-  const current = names.includes('CURRENT') ? read('CURRENT').toString('latin1') : '';
-  const manifests = names.filter(name => /^MANIFEST-\d+$/.test(name));
-  const file = manifests.find(name => current === `${name}\n`);
+  const file = currentManifestIn(folder);
   if (file === undefined) {
+    const manifests = manifestsAmong(names);
     const remedy = { type: 'write', text: `${manifests[0]}\n` } as const;
     return damage('CURRENT', 'names no manifest', manifests.length === 1 ? remedy : undefined);
   }
   const edits = readLog(read(file));
   if (edits.end.type === 'damaged') return wrongChecksum(file, edits.end);
-  const manifest = unlessMalformed(() => manifestOf(edits));
+  const manifest = unlessMalformed(() => [...versionsOf(edits)].at(-1));
   if (!manifest) return damage(file, 'is incomplete');
 
   const lacking = `is missing, or the end of ${file} is lost`;
@@ -66,11 +63,36 @@ export function examine(folder: string, reached: Position | undefined): Examinat
     const fault = checkTable(table);
     if (fault) return wrongChecksum(name, fault);
   }
-  const first = Math.max(manifest.log, FIRST_LOG);
+  const first = firstLogOf(manifest);
   if (!logs.includes(first)) return damage(fileNameOf(first, 'log'), lacking);
   const found = examineLogs(logs.slice(logs.indexOf(first)), read, reached, manifest.sequence);
   if ('damage' in found || edits.end.type === 'whole') return found;
   return { torn: [...found.torn, { file, at: edits.validBytes }] };
+}
+
+/**
+ * Finds the place at which the manifest must be cut so that it names only files that the folder has. Null if it names
+ * no others, or if no cut helps.
+ *
+ * The cut loses nothing that is in the folder. The edits after it have only moved data from these files into new ones.
+ */
+export function cutForPresentFiles(folder: string): Cut | null {
+  const names = new Set(namesIn(folder));
+  const file = currentManifestIn(folder);
+  if (file === undefined) return null;
+
+  const isPresent = (version: Version): boolean =>
+    names.has(fileNameOf(firstLogOf(version), 'log')) &&
+    [...version.tables.keys()].every(number => names.has(fileNameOf(number, 'ldb')));
+
+  const edits = readLog(readFileSync(join(folder, file)));
+  const at = unlessMalformed(() => {
+    let endsAt: number | null = null;
+    for (const version of versionsOf(edits)) if (isPresent(version)) endsAt = version.endsAt;
+    return endsAt;
+  });
+
+  return at !== null && at < edits.validBytes ? { file, at } : null;
 }
 
 /** The numbers of the logs, in ascending order. */
@@ -81,6 +103,23 @@ export function logsAmong(names: readonly string[]): number[] {
 
 export function fileNameOf(number: number, type: 'log' | 'ldb'): string {
   return `${String(number).padStart(6, '0')}.${type}`;
+}
+
+function manifestsAmong(names: readonly string[]): string[] {
+  return names.filter(name => /^MANIFEST-\d+$/.test(name));
+}
+
+/** The manifest that the file `CURRENT` names, if both exist. */
+function currentManifestIn(folder: string): string | undefined {
+  const names = namesIn(folder);
+  if (!names.includes('CURRENT')) return undefined;
+
+  const current = readFileSync(join(folder, 'CURRENT'), 'latin1');
+  return manifestsAmong(names).find(name => current === `${name}\n`);
+}
+
+function firstLogOf(version: Version): number {
+  return Math.max(version.log, FIRST_LOG);
 }
 
 function examineLogs(
@@ -94,7 +133,7 @@ function examineLogs(
     return damage(fileNameOf(reached.log, 'log'), 'is missing');
   }
   const names = logs.map(number => fileNameOf(number, 'log'));
-  const torn: { file: string; at: number }[] = [];
+  const torn: Cut[] = [];
   for (const [index, file] of names.entries()) {
     const { validBytes: at, end, writes } = readLog(read(file));
     const cut = { type: 'cut', at, later: names.slice(index + 1) } as const;
@@ -123,34 +162,6 @@ function changesOf(parts: readonly Uint8Array[] | undefined): { from: number; to
   const header = Buffer.concat(parts, WRITE_HEADER_BYTES);
   const from = Number(header.readBigUInt64LE(0));
   return { from, to: from + header.readUInt32LE(8) - 1 };
-}
-
-/** Applies the edits of a manifest. Their fields are numbered as in LevelDB's `version_edit.cc`. */
-function manifestOf({ writes }: Log): Manifest {
-  let log: number | null = null;
-  let sequence = 0;
-  const tables = new Map<number, number>();
-  for (const parts of writes) {
-    const edit = new Cursor(Buffer.concat(parts));
-    const skipText = (): void => void edit.take(edit.varint());
-    while (!edit.isAtEnd) {
-      const field = edit.varint();
-      // The length of the comparator's name, a number, or a level.
-      const first = edit.varint();
-      if (field === 1) edit.take(first);
-      else if (field === 2) log = first;
-      else if (field === 4) sequence = first;
-      else if (field === 5) skipText();
-      else if (field === 6) tables.delete(edit.varint());
-      else if (field === 7) {
-        tables.set(edit.varint(), edit.varint());
-        skipText();
-        skipText();
-      } else if (![3, 9].includes(field)) throw new Malformed();
-    }
-  }
-  if (log === null) throw new Malformed();
-  return { log, tables, sequence };
 }
 
 function wrongChecksum(

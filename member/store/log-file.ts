@@ -26,7 +26,9 @@ export type LogEnd =
 export type Log = {
   /** The fragments of each complete write, up to the first fault. */
   readonly writes: Uint8Array[][];
-  /** The offset at which these writes end. */
+  /** The offset at which each of these writes ends. */
+  readonly ends: readonly number[];
+  /** The offset at which the last of them ends. */
   readonly validBytes: number;
   readonly end: LogEnd;
 };
@@ -36,22 +38,24 @@ type Fragment = Checked & { readonly type: number };
 /** `from`: the end of a write, or 0. `file` may lack earlier blocks. */
 export function readLog(file: Uint8Array, from = 0): Log {
   const writes: Uint8Array[][] = [];
+  const ends: number[] = [];
   let parts: Uint8Array[] = [];
   let validBytes: number = from;
   for (let at = headerFrom(from); at < file.length;) {
     const fragment = fragmentAt(file, at);
     const types = parts.length > 0 ? [MIDDLE, LAST] : [FULL, FIRST];
     if (!types.includes(fragment.type) || !isValid(file, fragment)) {
-      return { writes, validBytes, end: endAt(file, at, parts.length > 0) };
+      return { writes, ends, validBytes, end: endAt(file, at, parts.length > 0) };
     }
     parts.push(file.subarray(at + HEADER_BYTES, fragment.to));
     at = headerFrom(fragment.to);
     if (fragment.type === FIRST || fragment.type === MIDDLE) continue;
     writes.push(parts);
+    ends.push(fragment.to);
     parts = [];
     validBytes = fragment.to;
   }
-  return { writes, validBytes, end: { type: parts.length > 0 ? 'torn' : 'whole' } };
+  return { writes, ends, validBytes, end: { type: parts.length > 0 ? 'torn' : 'whole' } };
 }
 
 function endAt(file: Uint8Array, at: number, isInWrite: boolean): LogEnd {

@@ -13,8 +13,15 @@ import { CommandError } from '../exit.ts';
 import { timeText } from '../terminal.ts';
 import { flip } from './checksum.ts';
 import { OTHER_COPIES } from './guard.ts';
-import { DATABASES, levelDbsOf, LINKS, namesIn } from './layout.ts';
-import { examine, fileNameOf, logsAmong, type Position, type Remedy } from './leveldb.ts';
+import { DATABASES, isLevelDb, levelDbsOf, LINKS, namesIn } from './layout.ts';
+import {
+  cutForPresentFiles,
+  examine,
+  fileNameOf,
+  logsAmong,
+  type Position,
+  type Remedy,
+} from './leveldb.ts';
 import { readNotes, writeNotes } from './store-notes.ts';
 
 export type RepairPorts = {
@@ -35,9 +42,7 @@ export async function repairFolder(data: string, ports: RepairPorts): Promise<st
       'The browser has erased the data. Its files are put back; the writes of its last seconds may be lost.',
     );
     await ports.confirmLoss();
-    mkdirSync(saved, { recursive: true });
-    if (existsSync(join(data, DATABASES))) renameSync(join(data, DATABASES), join(saved, 'erased'));
-    renameSync(join(data, LINKS), join(data, DATABASES));
+    putBack(data, saved);
   }
   for (const name of levelDbsOf(data, notes.reached)) {
     const folder = join(data, DATABASES, name);
@@ -73,6 +78,26 @@ function isErased(data: string, name: string, reached: Position): boolean {
     return statSync(join(folder, fileNameOf(log, 'log'))).size >= reached.bytes;
   };
   return hasReached(LINKS) && !hasReached(DATABASES);
+}
+
+/**
+ * Replaces the databases with their links. The browser has appended to a linked manifest until the end, so it may name
+ * files that were too new to have a link. The files that these were made from still have theirs.
+ */
+function putBack(data: string, saved: string): void {
+  const links = join(data, LINKS);
+  const databases = join(data, DATABASES);
+  mkdirSync(saved, { recursive: true });
+
+  for (const name of namesIn(links)) {
+    const cut = isLevelDb(name) ? cutForPresentFiles(join(links, name)) : null;
+    if (!cut) continue;
+
+    apply({ type: 'cut', at: cut.at, later: [] }, join(links, name, cut.file), join(saved, name));
+  }
+
+  if (existsSync(databases)) renameSync(databases, join(saved, 'erased'));
+  renameSync(links, databases);
 }
 
 function apply(remedy: Remedy, path: string, saved: string): void {

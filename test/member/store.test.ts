@@ -1,60 +1,20 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { flip, maskedOf } from '../../member/store/checksum.ts';
-import { BLOCK_BYTES, readLog } from '../../member/store/log-file.ts';
+import { flip } from '../../member/store/checksum.ts';
+import { readLog } from '../../member/store/log-file.ts';
 import { checkTable } from '../../member/store/table-file.ts';
-import { crc32c } from '../../src/runtime/store/crc32c.ts';
+import { logOf, tableOf } from './leveldb-files.ts';
 
 const RUNS = { seed: 1, numRuns: 60 };
 
-function checksumOf(bytes: Uint8Array): Buffer {
-  const checksum = Buffer.alloc(4);
-  checksum.writeUInt32LE(maskedOf(crc32c(bytes)));
-  return checksum;
-}
-
-/** A log with writes of these sizes, and the offsets at which they end. */
-function logOf(sizes: readonly number[]): { file: Buffer; ends: number[] } {
-  let file = Buffer.alloc(0);
-  const ends = sizes.map(size => {
-    for (let [left, isFirst] = [size, true]; left > 0;) {
-      const room = BLOCK_BYTES - (file.length % BLOCK_BYTES) - 7;
-      if (room < 0) {
-        file = Buffer.concat([file, Buffer.alloc(room + 7)]);
-        continue;
-      }
-      const length = Math.min(left, room);
-      const type = length === left ? (isFirst ? 1 : 4) : isFirst ? 2 : 3;
-      const body = Buffer.alloc(1 + length, 'abc').fill(type, 0, 1);
-      file = Buffer.concat([file, checksumOf(body), Buffer.of(length & 255, length >> 8), body]);
-      [left, isFirst] = [left - length, false];
-    }
-    return file.length;
-  });
-  return { file, ends };
-}
-
-/** A table with one data block, whose index is `index`, and an empty list of filters. */
-function tableOf(index: Buffer, compression: number): Buffer {
-  const sealed = (content: Buffer, kind = 0): Buffer => {
-    const body = Buffer.concat([content, Buffer.of(kind)]);
-    return Buffer.concat([body, checksumOf(body)]);
-  };
-  const footer = Buffer.alloc(48);
-  footer.set([25, 4, 34, index.length]);
-  footer.write('57fb808b247547db', 40, 'hex');
-  const blocks = [
-    sealed(Buffer.alloc(20, 'a')),
-    sealed(Buffer.alloc(4)),
-    sealed(index, compression),
-  ];
-  return Buffer.concat([...blocks, footer]);
+function logOfSizes(sizes: readonly number[]): ReturnType<typeof logOf> {
+  return logOf(sizes.map(size => Buffer.alloc(size, 'abc')));
 }
 
 describe("the checks of the browser's files", () => {
   const logs = fc
     .array(fc.integer({ min: 1, max: 40_000 }), { minLength: 2, maxLength: 4 })
-    .map(logOf);
+    .map(logOfSizes);
 
   it('take a log that is cut anywhere for its complete writes', () => {
     const property = fc.property(logs, fc.nat(), ({ file, ends }, at) => {
@@ -78,7 +38,7 @@ describe("the checks of the browser's files", () => {
 
   it('take zeros for a torn write only at the end, and only if they are few', () => {
     const endAfter = (from: number, to?: number): string =>
-      readLog(logOf(Array<number>(20).fill(1_000)).file.fill(0, from, to)).end.type;
+      readLog(logOfSizes(Array<number>(20).fill(1_000)).file.fill(0, from, to)).end.type;
     assert.deepEqual(
       [endAfter(19_500), endAfter(18_500, 18_600), endAfter(5_000)],
       ['torn', 'damaged', 'damaged'],
