@@ -114,7 +114,7 @@ async function killAndReopen(browser: TabBrowser, tabs: Tab[], network: string):
 /** The bank's page in real tabs that transfer all the time, while some are killed in the middle of it. */
 describe('the bank', () => {
   it('has the same total in every tab at every read, while tabs transfer and are killed', () =>
-    withBrowser({}, async browser => {
+    withBrowser({ isStill: true }, async browser => {
       const network = 'bank-test';
       const tabs = [await openBank(browser, network)];
       // One after the other: pages that load at once keep a small machine from all else.

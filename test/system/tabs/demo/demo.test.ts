@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import { long } from '../../../support/scale.ts';
 import type { Locator } from 'playwright-core';
 import { button } from '../controls.ts';
@@ -23,6 +24,22 @@ function form(tab: Tab): { key: Locator; value: Locator; button(name: string): L
     value: store.getByLabel('Value', { exact: true }),
     button: name => button(store, name),
   };
+}
+
+/** Waits until the summary of `tab` counts the replicas that the `holders` have. */
+async function untilSummed(tab: Tab, subject: string, holders: readonly Tab[]): Promise<void> {
+  const itemsOf = (holder: Tab): Promise<number> =>
+    holder.evaluate(() => document.querySelector('tab-ring')!.ring!.snapshot().replicas.items);
+
+  const look = async (): Promise<{ said: string; wanted: string }> => {
+    const counts = await Promise.all(holders.map(itemsOf));
+    const total = counts.reduce((sum, count) => sum + count);
+    const said = await tab.page.locator('#summary').innerText();
+    return { said: said.split(',')[0]!.replace(/s$/, ''), wanted: `${subject} ${total} replica` };
+  };
+
+  const { said, wanted } = await untilTrue(look, seen => seen.said === seen.wanted, 15_000);
+  assert.equal(said, wanted);
 }
 
 /** Waits until the form says this of the last request. */
@@ -141,7 +158,7 @@ describe('the demo, without a server', () => {
           );
         for (const tab of [first, second]) {
           await tab.page.locator('#summary').scrollIntoViewIfNeeded();
-          await says(tab, 'summary', '2 tabs hold ');
+          await untilSummed(tab, '2 tabs hold', [first, second]);
         }
 
         const title = await second.page.title();
@@ -166,7 +183,7 @@ describe('the demo, without a server', () => {
         await first.page.getByLabel('Detect a crashed tab').selectOption('patient');
         assert.deepEqual(await configuration(), [1_000, 5_000]);
         await second.close();
-        await says(first, 'summary', 'This tab holds ');
+        await untilSummed(first, 'This tab holds', [first]);
       }),
   );
 
