@@ -74,9 +74,9 @@ Install version ${needed} or later, or name one in CHROME_PATH. Otherwise ${OTHE
   /** Call it every few seconds while the browser runs. Rejects with `Refusal` if the browser has erased a database. */
   async look(): Promise<void> {
     await this.#tolerating(async () => {
-      const before = this.#seen;
+      // First, because `repair` recognizes an erased database by its noted position.
+      await this.#note({ ...this.#notes, reached: this.#seen });
       this.#seen = await this.#positions();
-      await this.#note({ ...this.#notes, reached: before });
       this.#links.update();
     });
   }

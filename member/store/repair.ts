@@ -38,9 +38,7 @@ export async function repairFolder(data: string, ports: RepairPorts): Promise<st
   const saved = join(data, `damaged-${timeText(Date.now()).replaceAll(':', '')}`);
   const notes = readNotes(data);
   if (Object.entries(notes.reached).some(([name, reached]) => isErased(data, name, reached))) {
-    ports.report(
-      'The browser has erased the data. Its files are put back; the writes of its last seconds may be lost.',
-    );
+    ports.report(ERASED);
     await ports.confirmLoss();
     putBack(data, saved);
   }
@@ -66,6 +64,9 @@ export async function repairFolder(data: string, ports: RepairPorts): Promise<st
   }
   return existsSync(saved) ? saved : null;
 }
+
+const ERASED = `The browser has erased the data. Its files can be put back; the writes of its last seconds may be lost.
+If the peer then reports blocked keys, it has lost a large write: run \`tabring-member continue\`.`;
 
 const CUT = `The writes from there on are DISCARDED, so the peer goes back to an earlier state. To avoid that, ${OTHER_COPIES}.`;
 

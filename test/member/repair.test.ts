@@ -57,7 +57,6 @@ describe('the repair of a database that the browser has erased', () => {
     folder = new Folder();
     guard = new StoreGuard(folder.data, assert.fail);
     await guard.admit(BROWSER);
-    await guard.look();
   });
 
   afterEach(() => rmSync(folder.data, { recursive: true }));
@@ -72,6 +71,10 @@ describe('the repair of a database that the browser has erased', () => {
 
     return namesIn(folder.levelDb).filter(name => /^\d/.test(name));
   }
+
+  it('puts the files back that a single look has seen', async () => {
+    assert.deepEqual(await eraseAndRepair(), ['000004.ldb', '000005.log']);
+  });
 
   it('returns to the old table if the new one of a compaction has no link yet', async () => {
     folder.compact(4, 6);

@@ -62,16 +62,39 @@ export function readPages(database: PeerDatabase): Promise<Found> {
   });
 }
 
-/** Reads all records as of one moment. Rejects if one cannot be read. */
+/** Reads all records as of one moment. A record whose file is lost has undefined as its value. Other failures reject. */
 export function readAtOnce(database: PeerDatabase): Promise<Found> {
   const transaction = unwrap(database).transaction(TABLES);
   return collect(async name => {
     const records = transaction.objectStore(name);
-    const reading = [
-      resultOf(records.getAllKeys()),
-      resultOf<unknown[]>(records.getAll()),
-    ] as const;
-    return zip(...(await withinDeadline('reading', Promise.all(reading))));
+    return withinDeadline('reading', readTable(records));
+  });
+}
+
+async function readTable(records: IDBObjectStore): Promise<Pair[]> {
+  const [keys, values] = await Promise.all([
+    resultOf(records.getAllKeys()),
+    unlessFileLost<unknown[]>(records.getAll()),
+  ]);
+  if (values) return zip(keys, values);
+
+  // One lost file has failed the whole request.
+  return zip(keys, await Promise.all(keys.map(key => unlessFileLost<unknown>(records.get(key)))));
+}
+
+/**
+ * Chromium keeps a large record in a file, and reports its loss as `NotReadableError`. That never passes, so the result
+ * is undefined, and the transaction goes on.
+ */
+function unlessFileLost<T>(request: IDBRequest<T>): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result);
+    request.onerror = event => {
+      if (request.error?.name !== 'NotReadableError') return reject(request.error);
+
+      event.preventDefault();
+      resolve(undefined);
+    };
   });
 }
 

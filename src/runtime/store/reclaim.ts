@@ -28,6 +28,7 @@ export class Reclaimer {
   #isRunning = false;
   #startMs = -Infinity;
   #hasWritten = false;
+  #hasBeenFull = false;
 
   /** `database` returns null while the store is not connected. */
   constructor(database: () => PeerDatabase | null) {
@@ -48,11 +49,12 @@ export class Reclaimer {
    * refusal. Any other store leaves the work to Chromium.
    */
   onShrunk(): void {
-    if (this.#startMs > -Infinity) this.start();
+    if (this.#hasBeenFull) this.start();
   }
 
   /** Runs all rounds from now on, also if some are under way. */
   start(): void {
+    this.#hasBeenFull = true;
     this.#startMs = performance.now();
     this.#hasWritten = false;
     this.#dueCount = ROUND_COUNT;

@@ -37,6 +37,8 @@ describe("a browser's copy of a vault", () => {
     withBrowser(NO_GRACE, async (browser, lab) => {
       const ann = await open(browser, lab);
       const bob = await open(browser, lab);
+      // A tab that loses all other peers first searches for its ring, which is not the subject here.
+      await open(browser, lab, bob.page.context());
       await run(ann, `ring.put('k', 1)`);
       await untilCopied(bob);
       await lab.stopSignaling();
