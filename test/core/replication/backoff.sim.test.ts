@@ -7,6 +7,7 @@ import type { JoinOptions, Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';
 import { olderCores } from '../../support/older-core.ts';
+import { long } from '../../support/scale.ts';
 import { JOIN, NETWORK, SPREAD, until, withRings, type RingsOptions } from '../../support/world.ts';
 
 const KEY = 'title';
@@ -112,9 +113,12 @@ describe('a page that waits for a majority', () => {
     'spread placement': SPREAD_RING,
   };
 
-  for (const [layout, options] of Object.entries(layouts)) {
-    for (const [activity, begin] of Object.entries(activities)) {
-      it(`sends at most twice its usual bytes while it ${activity}, in ${layout}`, () =>
+  // Without `--long`, each layout and each activity runs once.
+  for (const [row, [layout, options]] of Object.entries(layouts).entries()) {
+    for (const [column, [activity, begin]] of Object.entries(activities).entries()) {
+      const test = row === column ? it : long(it);
+
+      test(`sends at most twice its usual bytes while it ${activity}, in ${layout}`, () =>
         play({ ...options, hasCodec: true }, async story => {
           const { sim, staying } = story;
           for (const ring of staying) begin(ring, sim);

@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { describe, it } from 'node:test';
 import { temporaryFolder } from '../../support/runner/built.ts';
 import { ROOT } from '../../support/runner/files.ts';
+import { long } from '../../support/scale.ts';
 import { AREAS } from './areas.ts';
 import { readCatchers, saveCatcher, type Catcher } from './catchers.ts';
 import { changedSince } from './changed.ts';
@@ -77,7 +78,7 @@ describe('the check by mutants', () => {
     });
   });
 
-  it('searches the area if the stored catcher is missing, gone or of no use', async () => {
+  long(it)('searches the area if the stored catcher is missing, gone or of no use', async () => {
     const found = { ...titled('has a first'), didSearch: true };
     assert.deepEqual(await tryOut('FIRST = 1'), found);
     for (const stored of [titled('has a third'), { file: 'test/gone.test.ts', title: null }]) {
@@ -85,7 +86,7 @@ describe('the check by mutants', () => {
     }
   });
 
-  it('takes the whole file if a test catches the mutant only after another one', async () => {
+  long(it)('takes the whole file if a test catches the mutant only after another one', async () => {
     const stored = titled('has had a second in the test before');
     assert.deepEqual(await tryOut('SECOND = 2', { stored }), {
       file: PASSING,

@@ -164,7 +164,7 @@ describe('every page of the demo', () => {
   let browser: TabBrowser;
   before(async () => {
     lab = await Lab.start();
-    browser = await lab.launch();
+    browser = await lab.launch({ isStill: true });
   });
   after(() => lab.close());
 

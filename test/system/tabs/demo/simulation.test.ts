@@ -10,7 +10,7 @@ const PAGE = '/demo/simulation/';
 const TAB_PRESSES_MAX = 40;
 
 function withPage(test: (tab: Tab) => Promise<void>): Promise<void> {
-  return withBrowser({}, async browser => {
+  return withBrowser({ isStill: true }, async browser => {
     const tab = await browser.openTab(PAGE);
     await tab.page.bringToFront();
     await test(tab);

@@ -8,6 +8,7 @@ import {
 } from '../../../../scripts/signaling-process.ts';
 import { Tabring } from '../../../../src/index.ts';
 import { builtSignaling, temporaryFolder } from '../../../support/runner/built.ts';
+import { long } from '../../../support/scale.ts';
 import { withBrowser, type Tab, type TabBrowser } from '../harness.ts';
 import type { Group, OpenGroup } from '../pages/group.ts';
 
@@ -164,7 +165,7 @@ function liveWith(vaults: string): Promise<void> {
 describe('the life of a group, with a restart before every visit', { concurrency: 2 }, () => {
   it('on a folder', () => liveWith(temporaryFolder()));
 
-  it('on PostgreSQL', { skip: postgresSkipReason }, async t => {
+  long(it)('on PostgreSQL', { skip: postgresSkipReason }, async t => {
     const postgres = await Postgres.start();
     t.after(() => postgres.stop());
     await liveWith(postgres.url);
