@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { flip } from '../../member/store/checksum.ts';
+import { unlessMalformed } from '../../member/store/cursor.ts';
 import { readLog } from '../../member/store/log-file.ts';
+import { versionsOf } from '../../member/store/manifest.ts';
 import { checkTable } from '../../member/store/table-file.ts';
 import { logOf, tableOf } from './leveldb-files.ts';
 
@@ -65,6 +67,7 @@ describe("the checks of the browser's files", () => {
       assert.equal(readLog(bytes).validBytes, 0);
       assert.notEqual(checkTable(bytes), null);
       checkTable(tableOf(Buffer.from(bytes), kind));
+      unlessMalformed(() => [...versionsOf(readLog(logOf([Buffer.from(bytes)]).file))]);
     });
     fc.assert(property, { ...RUNS, numRuns: 300 });
   });
