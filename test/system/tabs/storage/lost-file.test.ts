@@ -25,8 +25,9 @@ describe('a lone browser that has lost the file of a large value', () => {
     withLab({}, async lab => {
       const yesterday = await lab.launch({ profile: true });
       const writer = await openPeer(yesterday);
-      await put(writer, 'small', 'stays');
       assert.equal(await putCode(writer, 'large', LARGE_BYTES), 'done');
+      // The large value is still in its transaction. It gets a record of its own with the next write.
+      await put(writer, 'small', 'stays');
       await yesterday.close();
 
       const profile = yesterday.profile!;
