@@ -1,7 +1,6 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { startSignalingProcess } from '../../scripts/signaling-process.ts';
 import type { Library } from './comparison.ts';
 import type { Server } from './servers/server.ts';
@@ -23,8 +22,7 @@ export async function serveTabring(): Promise<Server> {
 
 /** In a process of its own, since only files of the other folder can import libp2p. */
 async function serveLibp2p(installed: string): Promise<Server> {
-  const before = pathToFileURL(join(installed, 'servers/node-20.js')).href;
-  const child = fork(join(installed, 'servers/libp2p.js'), { execArgv: ['--import', before] });
+  const child = fork(join(installed, 'servers/libp2p.js'), { execArgv: [] });
   const ended = once(child, 'exit');
   const address = await Promise.race([
     once(child, 'message').then(([text]) => String(text)),

@@ -1,9 +1,9 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, posix } from 'node:path';
-import type { Node, SourceFile } from 'typescript/unstable/ast';
-import * as is from 'typescript/unstable/ast/is';
-import { API, SymbolFlags, type Project, type Symbol } from 'typescript/unstable/sync';
+import type { Node, SourceFile } from 'typescript/ast';
+import * as is from 'typescript/ast/is';
+import { API, SymbolFlags, type Project, type Symbol } from 'typescript/sync';
 import { ROOT } from '../root.ts';
 
 /** The checked-in report. */
@@ -132,7 +132,7 @@ export function apiReport(typesFolder: string): string {
     const config = join(folder, 'tsconfig.json');
     const compilerOptions = { module: 'preserve', types: [] };
     writeFileSync(config, JSON.stringify({ compilerOptions, files: [...entries.values()] }));
-    const project = api.updateSnapshot({ openProjects: [config] }).getProject(config);
+    const project = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config);
     if (!project) throw new Error('TypeScript could not open the declarations');
     const files = Array.from(entries, ([name, path]): [string, SourceFile] => {
       const file = project.program.getSourceFile(join(folder, path));

@@ -1,4 +1,4 @@
-// The project's own rules for oxlint. This file is JavaScript, because Node 20 loads it as it is.
+// The project's own rules for oxlint.
 
 const isPlainList = node =>
   node?.type === 'ArrayExpression' &&

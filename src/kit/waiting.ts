@@ -68,7 +68,7 @@ export function backoffMs(environment: Pick<Environment, 'random'>, failureCount
 
 /**
  * Runs `work` with a signal that fires when one of these does. Unlike `AbortSignal.any`, it lets go of them when the
- * work ends: Node 20 keeps a combined signal, and all that its listeners reach, for good.
+ * work ends. A combined signal with listeners would stay in memory, with all that they reach, as long as its sources.
  */
 export async function withSignals<T>(
   signals: readonly (AbortSignal | undefined)[],

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   checkDegree,
   checkKey,
@@ -178,8 +178,8 @@ describe('arguments', () => {
     expect(checkSignaling('/signaling')).to.equal(new URL('/signaling', location.href).href);
   });
 
-  it('never throws anything else', () => {
-    fc.assert(
+  it('never throws anything else', async () => {
+    await fc.assert(
       fc.property(fc.anything(), thing => {
         try {
           encodeValue(thing);

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { type Tabring, TabringError, type TraceData, type Tuning } from '../../src/index.ts';
 import { expectCode } from '../support/errors.ts';
+import { dispatchPageHide } from '../support/page-cache.ts';
 import { join, leaveAll } from './rings.ts';
 
 const DEFAULTS: Tuning = {
@@ -15,7 +16,7 @@ const DEFAULTS: Tuning = {
 
 /** The page goes into the browser's cache, and comes back. */
 async function goAwayAndReturn(ring: Tabring): Promise<void> {
-  window.dispatchEvent(new PageTransitionEvent('pagehide', { persisted: true }));
+  dispatchPageHide();
   expect(ring.status).to.equal('paused');
   window.dispatchEvent(new PageTransitionEvent('pageshow', { persisted: true }));
   await ring.put('awake', true);

@@ -9,6 +9,7 @@ import {
 import { MemoryStore } from '../../src/runtime/store/memory-store.ts';
 import { createPeerId, storeNameOf } from '../../src/runtime/store/store-name.ts';
 import { expectCode, tabringCodeOf } from '../support/errors.ts';
+import { dispatchPageHide } from '../support/page-cache.ts';
 import { sleep } from '../support/promises.ts';
 import { restoredStubs } from '../support/stubs.ts';
 import { openRaw } from '../runtime/store/raw-database.ts';
@@ -41,7 +42,7 @@ const refuse = function () {
 
 /** What a page hears that goes to the back/forward cache, and is taken out again. */
 async function goAwayAndReturn(): Promise<void> {
-  window.dispatchEvent(new PageTransitionEvent('pagehide', { persisted: true }));
+  dispatchPageHide();
   await sleep(50);
   window.dispatchEvent(new PageTransitionEvent('pageshow', { persisted: true }));
 }

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SPACE, type Id } from '../../src/core/kernel/identifier.ts';
 import {
   angleOf,
@@ -59,9 +59,9 @@ describe('spread', () => {
     expect(second).to.be.closeTo(1.1, 1e-9);
   });
 
-  it('keeps the gaps it was asked for, wherever the peers are (property)', () => {
+  it('keeps the gaps it was asked for, wherever the peers are (property)', async () => {
     const gap = 0.1; // Forty of them fit into a turn.
-    fc.assert(
+    await fc.assert(
       fc.property(angles, exact => {
         const shown = spread(
           exact,
@@ -72,8 +72,8 @@ describe('spread', () => {
     );
   });
 
-  it('keeps the order round the circle: all steps together make one turn (property)', () => {
-    fc.assert(
+  it('keeps the order round the circle: all steps together make one turn (property)', async () => {
+    await fc.assert(
       fc.property(angles, fc.double({ min: 0.01, max: 2, noNaN: true }), (exact, gap) => {
         const shown = spread(
           exact,
@@ -87,9 +87,9 @@ describe('spread', () => {
 });
 
 describe('warp', () => {
-  it('keeps what lies between two peers between them (property)', () => {
+  it('keeps what lies between two peers between them (property)', async () => {
     const inside = fc.double({ min: 0.01, max: 0.99, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(angles, inside, fc.nat(), (exact, part, pick) => {
         const shown = spread(
           exact,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decrypterOf, encrypterOf } from '../../member/snapshots/age.ts';
 import { DumpFolder, jsonLine } from '../../member/snapshots/json-lines.ts';
 import { outdated } from '../../member/snapshots/schedule.ts';
@@ -19,7 +19,7 @@ function parseLine(line: string): unknown {
 }
 
 describe('a dump', () => {
-  it('has each value in one line, from which it can be read back', () => {
+  it('has each value in one line, from which it can be read back', async () => {
     const name = fc.constantFrom('a', '$bytes', '$$bytes', '$number', '\u2028');
     const { value } = fc.letrec(tie => ({
       value: fc.oneof(
@@ -38,7 +38,7 @@ describe('a dump', () => {
       assert.match(line, /^[^\p{Cc}\u2028]+\n$/u);
       assert.deepEqual(parseLine(line), given);
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   });
 
   it('keeps a collection with any name inside its folder', async () => {

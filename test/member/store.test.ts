@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { flip } from '../../member/store/checksum.ts';
 import { unlessMalformed } from '../../member/store/cursor.ts';
 import { readLog } from '../../member/store/log-file.ts';
@@ -18,24 +18,24 @@ describe("the checks of the browser's files", () => {
     .array(fc.integer({ min: 1, max: 40_000 }), { minLength: 2, maxLength: 4 })
     .map(logOfSizes);
 
-  it('take a log that is cut anywhere for its complete writes', () => {
+  it('take a log that is cut anywhere for its complete writes', async () => {
     const property = fc.property(logs, fc.nat(), ({ file, ends }, at) => {
       const length = at % (file.length + 1);
       const { validBytes, end } = readLog(file.subarray(0, length));
       assert.equal(validBytes, ends.findLast(one => one <= length) ?? 0);
       assert.notEqual(end.type, 'damaged');
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  it('find a flipped bit of a log, also in a length or in the last write', () => {
+  it('find a flipped bit of a log, also in a length or in the last write', async () => {
     const property = fc.property(logs, fc.nat(), fc.boolean(), ({ file, ends }, at, isInHeader) => {
       const bit = isInHeader ? 8 * ends.at(-2)! + (at % 56) : at % (8 * file.length);
       flip(file, bit);
       const { end } = readLog(file);
       assert.equal(end.type === 'damaged' && end.bit, bit);
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
   it('take zeros for a torn write only at the end, and only if they are few', () => {
@@ -62,13 +62,13 @@ describe("the checks of the browser's files", () => {
     }
   });
 
-  it('end for any bytes', () => {
+  it('end for any bytes', async () => {
     const property = fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(2), (bytes, kind) => {
       assert.equal(readLog(bytes).validBytes, 0);
       assert.notEqual(checkTable(bytes), null);
       checkTable(tableOf(Buffer.from(bytes), kind));
       unlessMalformed(() => [...versionsOf(readLog(logOf([Buffer.from(bytes)]).file))]);
     });
-    fc.assert(property, { ...RUNS, numRuns: 300 });
+    await fc.assert(property, { ...RUNS, numRuns: 300 });
   });
 });

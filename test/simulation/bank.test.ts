@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TabringError } from '../../src/core/kernel/errors.ts';
 import {
   checkBank,
@@ -190,7 +190,7 @@ describe('bank', () => {
     expect(snapshotCount).to.be.within(200, 300);
   });
 
-  it('accepts whatever a serial bank did, and finds what is planted in a snapshot', () => {
+  it('accepts whatever a serial bank did, and finds what is planted in a snapshot', async () => {
     let plantedCount = 0;
     const property = fc.property(fc.nat(), seed => {
       const random = new Random(seed);
@@ -210,11 +210,11 @@ describe('bank', () => {
       expect(violation).to.include({ type: isCreated ? 'total' : 'balance', transaction: last.id });
       plantedCount += 1;
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
     expect(plantedCount).to.be.above(200);
   });
 
-  it('finds each committed transfer that a serial bank forgot, once nothing is under way', () => {
+  it('finds each committed transfer that a serial bank forgot, once nothing is under way', async () => {
     const property = fc.property(fc.nat(), seed => {
       const random = new Random(seed);
       const transfers = serialBank(random)
@@ -230,6 +230,6 @@ describe('bank', () => {
       const { violations } = check([...transfers, end], true);
       expect(violations.map(({ type }) => type)).to.deep.equal(['balance']);
     });
-    fc.assert(property, { seed: 2, numRuns: 200 });
+    await fc.assert(property, { seed: 2, numRuns: 200 });
   });
 });

@@ -1,11 +1,11 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EventQueue } from '../../src/simulation/world/event-queue.ts';
 import { Random } from '../../src/simulation/index.ts';
 
 describe('EventQueue', () => {
-  it('gives things back by time, and those of one time in the order they came', () => {
-    fc.assert(
+  it('gives things back by time, and those of one time in the order they came', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.option(fc.nat(5)), { maxLength: 60 }), script => {
         const queue = new EventQueue<number>();
         let expected: { atMs: number; item: number }[] = [];

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it, mock } from 'node:test';
 import { JSDOM } from 'jsdom';
-import { enableMockTimers } from '../support/mock-timers.ts';
 
 /*
  * Goal: the simulator runs in the setting of an application's unit tests. Method: the globals of jsdom replace those of
@@ -26,7 +25,7 @@ describe('a simulation under jsdom and fake timers', () => {
   after(() => window.close());
 
   it('runs peers, collections and a client', async () => {
-    enableMockTimers({ apis: ['setTimeout', 'setInterval', 'setImmediate', 'Date'] });
+    mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'setImmediate', 'Date'] });
     const microtasks = mock.method(globalThis, 'queueMicrotask', () => {});
     try {
       const { Simulation } = await import('../../src/simulation/index.ts');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Change, StoreTable } from '../../src/core/kernel/machine.ts';
 import type { Value } from '../../src/core/kernel/value.ts';
 import { decodeBlock, encodeBlock, type BlockRow } from '../../src/runtime/store/blocks.ts';
@@ -40,16 +40,16 @@ describe('a block', () => {
     })
     .map(pairs => pairs.map(([key, value]): BlockRow => [key, seal('items', key, value)!]));
 
-  it('is read as it was written, and only under its own number', () => {
+  it('is read as it was written, and only under its own number', async () => {
     const property = fc.property(rows, fc.nat(), (written, number) => {
       const block = encodeBlock(number, written);
       expect(decodeBlock(number, block)).to.deep.equal(written);
       expect(decodeBlock(number + 1, block)).to.equal(null);
     });
-    fc.assert(property, { seed: 1, numRuns: 200 });
+    await fc.assert(property, { seed: 1, numRuns: 200 });
   });
 
-  it('shows any damage, and never yields another value or loses a key in silence', () => {
+  it('shows any damage, and never yields another value or loses a key in silence', async () => {
     const harm = fc.record({
       at: fc.nat(),
       bits: fc.integer({ min: 1, max: 255 }),
@@ -66,14 +66,14 @@ describe('a block', () => {
       expect(valid.length).to.be.below(written.length);
       expect(written).to.include.deep.members(valid);
     });
-    fc.assert(property, { seed: 2, numRuns: 500 });
+    await fc.assert(property, { seed: 2, numRuns: 500 });
   });
 
-  it('is refused if it is anything else', () => {
+  it('is refused if it is anything else', async () => {
     const property = fc.property(fc.oneof(fc.uint8Array(), fc.anything()), stored => {
       expect(decodeBlock(1, stored)).to.equal(null);
     });
-    fc.assert(property, { seed: 3, numRuns: 300 });
+    await fc.assert(property, { seed: 3, numRuns: 300 });
   });
 });
 
@@ -89,7 +89,7 @@ describe('the journal and the blocks of a store', () => {
     next: fc.constantFrom('go on', 'go on', 'go on', 'compact', 'open'),
   });
 
-  it('hold what was written last after every transaction, from a store of the former version on', () => {
+  it('hold what was written last after every transaction, from a store of the former version on', async () => {
     const former = fc.array(change, { maxLength: 12 });
     const steps = fc.array(step, { maxLength: 30, size: 'max' });
     const property = fc.property(
@@ -133,7 +133,7 @@ describe('the journal and the blocks of a store', () => {
         expect(left, 'records after all was deleted').to.deep.equal([0, 0, 0]);
       },
     );
-    fc.assert(property, { seed: 4, numRuns: 60 });
+    await fc.assert(property, { seed: 4, numRuns: 60 });
   });
 
   it('have a next number for the page that takes the store over', () => {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TabringError } from '../../src/core/kernel/errors.ts';
 import {
   checkLinearizability,
@@ -234,19 +234,19 @@ describe('linearizability', () => {
     ['every value is written once', 1, randomHistories(['', 'x']).map(writtenOnce)],
     ['values are written again and again', 2, randomHistories(['', 'x', 'y']).map(writtenOften)],
   ] as const) {
-    it(`agrees with trying every order, where ${where}`, () => {
+    it(`agrees with trying every order, where ${where}`, async () => {
       const counts = { linearizable: 0, violated: 0 };
       const property = fc.property(histories, history => {
         const expected = hasOrder(history) ? 'linearizable' : 'violated';
         counts[expected] += 1;
         expect(checkLinearizability(history).type).to.equal(expected);
       });
-      fc.assert(property, { seed, numRuns: 3_000 });
+      await fc.assert(property, { seed, numRuns: 3_000 });
       expect(Math.min(...Object.values(counts)), 'histories of the rarer kind').to.be.above(300);
     });
   }
 
-  it('accepts whatever a register did, and finds one answer that it did not give', () => {
+  it('accepts whatever a register did, and finds one answer that it did not give', async () => {
     let foundCount = 0;
     const step = fc.record({
       kind: fc.constantFrom('read', 'read', 'write', 'write', 'delete' as const),
@@ -268,7 +268,7 @@ describe('linearizability', () => {
         foundCount += 1;
       },
     );
-    fc.assert(property, { seed: 3, numRuns: 300 });
+    await fc.assert(property, { seed: 3, numRuns: 300 });
     expect(foundCount).to.be.above(50);
   });
 
@@ -289,7 +289,7 @@ describe('linearizability', () => {
     expect(textOf(checkLinearizability([...history, ...stale]))).to.match(/comes too late/);
   });
 
-  it('tells equal values apart by their versions, and believes no version that says otherwise', () => {
+  it('tells equal values apart by their versions, and believes no version that says otherwise', async () => {
     const versions = fc.array(fc.nat(3), { minLength: 8, maxLength: 8 });
     const property = fc.property(randomHistories(['', 'x']), versions, (steps, drawn) => {
       const history = writtenOften(steps).map((one, i) => {
@@ -298,7 +298,7 @@ describe('linearizability', () => {
       const { type } = checkLinearizability(history);
       expect(type).to.equal(hasOrder(history) ? 'linearizable' : 'violated');
     });
-    fc.assert(property, { seed: 4, numRuns: 3_000 });
+    await fc.assert(property, { seed: 4, numRuns: 3_000 });
     // Many deletions and writes under way at once: without versions there are too many orders.
     const crowd = Array.from({ length: 200 }, (_, i) => [
       { ...write(`v${i}`, 0, 1_000), version: `${2 * i}` },

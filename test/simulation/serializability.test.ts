@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TabringError } from '../../src/core/kernel/errors.ts';
 import {
   checkSerializability,
@@ -381,7 +381,7 @@ describe('serializability', () => {
     }
   });
 
-  it('agrees with trying every order', () => {
+  it('agrees with trying every order', async () => {
     let [goodCount, badCount] = [0, 0];
     const types = new Set<string>();
     const property = fc.property(fc.nat(), seed => {
@@ -396,12 +396,12 @@ describe('serializability', () => {
         isGood,
       );
     });
-    fc.assert(property, { seed: 1, numRuns: 6_000 });
+    await fc.assert(property, { seed: 1, numRuns: 6_000 });
     expect(Math.min(goodCount, badCount), 'histories of the rarer kind').to.be.above(600);
     expect(types.size, [...types].join()).to.be.above(9);
   });
 
-  it('accepts whatever a serial store did, and finds each planted defect', () => {
+  it('accepts whatever a serial store did, and finds each planted defect', async () => {
     const planted = new Map<string, number>();
     const property = fc.property(fc.nat(), seed => {
       const random = new Random(seed);
@@ -418,7 +418,7 @@ describe('serializability', () => {
         planted.set(name, (planted.get(name) ?? 0) + 1);
       }
     });
-    fc.assert(property, { seed: 2, numRuns: 200 });
+    await fc.assert(property, { seed: 2, numRuns: 200 });
     expect([...planted.keys()]).to.have.members(Object.keys(DEFECTS));
     for (const [name, count] of planted) expect(count, name).to.be.above(40);
   });

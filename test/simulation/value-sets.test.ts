@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TabringError } from '../../src/core/kernel/errors.ts';
 import {
   checkSets,
@@ -173,7 +173,7 @@ describe('sets of values', () => {
     expect(() => checkSets([read([], NaN, 1)])).to.throw(TabringError, /returns before its call/);
   });
 
-  it('finds nothing where some order is left, and most of what has none', () => {
+  it('finds nothing where some order is left, and most of what has none', async () => {
     let [goodCount, badCount, foundCount] = [0, 0, 0];
     const property = fc.property(fc.nat(), seed => {
       const random = new Random(seed);
@@ -191,12 +191,12 @@ describe('sets of values', () => {
         if (isFound) foundCount += 1;
       }
     });
-    fc.assert(property, { seed: 1, numRuns: 4_000 });
+    await fc.assert(property, { seed: 1, numRuns: 4_000 });
     expect(Math.min(goodCount, badCount), 'histories of the rarer kind').to.be.above(300);
     expect(foundCount / badCount).to.be.above(0.9);
   });
 
-  it('accepts whatever a serial set did, and finds what is planted in a read', () => {
+  it('accepts whatever a serial set did, and finds what is planted in a read', async () => {
     let plantedCount = 0;
     const property = fc.property(fc.nat(), seed => {
       const random = new Random(seed);
@@ -215,7 +215,7 @@ describe('sets of values', () => {
       expect(typesOf([...history, odd])).to.deep.equal(['unexpected']);
       plantedCount += 1;
     });
-    fc.assert(property, { seed: 2, numRuns: 200 });
+    await fc.assert(property, { seed: 2, numRuns: 200 });
     expect(plantedCount).to.be.above(150);
   });
 });

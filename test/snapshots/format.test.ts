@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createReadStream, readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encode } from '../../src/core/kernel/codec.ts';
 import { crc32c } from '../../src/runtime/store/crc32c.ts';
 import { MemoryDisk, MemoryStore } from '../../src/runtime/store/memory-store.ts';
@@ -77,7 +77,7 @@ describe('the snapshot file', () => {
     const key = fc.string({ unit: 'binary', minLength: 1 }).filter(one => !one.startsWith('\0'));
     const value = fc.oneof(fc.integer(), fc.string({ unit: 'binary' }), fc.uint8Array());
     const pairs = fc.uniqueArray(fc.tuple(key, value), { selector: ([name]) => name });
-    const property = fc.asyncProperty(pairs, fc.integer({ min: 1, max: 99 }), async (all, size) => {
+    const property = fc.property(pairs, fc.integer({ min: 1, max: 99 }), async (all, size) => {
       const blocks = all.map(([name, one]): Block => ({
         kind: 'items',
         body: [[name, encode(one)]],
@@ -93,7 +93,7 @@ describe('the snapshot file', () => {
 
   it('is refused as truncated wherever it is cut, and as damaged whichever bit is flipped', () => {
     const at = fc.oneof(fc.nat(40), fc.nat(SAMPLE.length - 1));
-    const property = fc.asyncProperty(at, fc.nat(7), async (offset, bit) => {
+    const property = fc.property(at, fc.nat(7), async (offset, bit) => {
       assert.equal(await codeOf(verifySnapshot(SAMPLE.subarray(0, offset))), 'truncated');
       const flipped = SAMPLE.with(offset, SAMPLE[offset]! ^ (1 << bit));
       assert.equal(await codeOf(readSnapshot(flipped).next()), 'damaged');
@@ -108,7 +108,7 @@ describe('the snapshot file', () => {
       fc.record({ kind, body }),
       fc.constantFrom(file(2), data(1), items('a')),
     );
-    const property = fc.asyncProperty(fc.array(block, { maxLength: 4 }), async blocks => {
+    const property = fc.property(fc.array(block, { maxLength: 4 }), async blocks => {
       const bytes = fileOf([HEADER, ...(blocks as Block[]), trailer(99)]);
       assert.equal(await codeOf(verifySnapshot(bytes)), 'damaged');
     });

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { it, mock } from 'node:test';
-import { enableMockTimers } from '../support/mock-timers.ts';
 
 it('runs a test network of one page under fake timers that were installed before it loaded', async () => {
   // No timer of the network keeps this process running.
   const running = setInterval(() => {}, 1_000);
-  enableMockTimers({ apis: ['setTimeout', 'setImmediate', 'Date'] });
+  mock.timers.enable({ apis: ['setTimeout', 'setImmediate', 'Date'] });
   try {
     const { testNetwork } = await import('../../src/testing/page/index.ts');
     const net = await testNetwork();

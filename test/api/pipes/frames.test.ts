@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ChannelPipe } from '../../../src/api/pipes/channel-pipe.ts';
 import { decodeFrame, encodeFrame, type Frame } from '../../../src/api/pipes/frames.ts';
 import { LinkChannels } from '../../../src/api/pipes/link-channels.ts';
@@ -73,13 +73,13 @@ function data(bytes: number, isLast: boolean): Frame {
 }
 
 describe('the frames of a pipe', () => {
-  it('are decoded as they were encoded', () => {
+  it('are decoded as they were encoded', async () => {
     const isKept = (frame: Frame): void =>
       void expect(decodeFrame(encodeFrame(CHANNEL, frame))).to.deep.equal({ ...frame });
-    fc.assert(fc.property(anyFrame, isKept), RUNS);
+    await fc.assert(fc.property(anyFrame, isKept), RUNS);
   });
 
-  it('never make a pipe throw, or send anything after its end', () => {
+  it('never make a pipe throw, or send anything after its end', async () => {
     const garbage = fc
       .tuple(fc.nat(24), fc.uint8Array({ maxLength: 20 }), fc.nat(22))
       .map(([code, body, length]) => Uint8Array.of(CHANNEL, code, ...body).subarray(0, length));
@@ -90,7 +90,7 @@ describe('the frames of a pipe', () => {
       const end = sent.findIndex(frame => frame !== 'unknown' && frame?.type === 'end');
       expect(end).to.equal(pipe.isOpen ? -1 : sent.length - 1);
     };
-    fc.assert(fc.property(fc.array(fc.oneof(anyFrame, garbage)), isSound), RUNS);
+    await fc.assert(fc.property(fc.array(fc.oneof(anyFrame, garbage)), isSound), RUNS);
   });
 
   const violations: Readonly<Record<string, readonly (Frame | Uint8Array)[]>> = {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   createBackup,
   openBackup,
@@ -331,7 +331,7 @@ describe('a backup', () => {
 
   it('cuts any stream into the same chunks (seeded)', async () => {
     const parts = fc.array(fc.uint8Array({ maxLength: 12 }), { maxLength: 6 });
-    const property = fc.asyncProperty(parts, async given => {
+    const property = fc.property(parts, async given => {
       const stream = new ReadableStream<Uint8Array>({
         start: controller => (given.forEach(part => controller.enqueue(part)), controller.close()),
       });

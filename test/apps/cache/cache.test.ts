@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CacheError, webCache, type CachedFetch } from '../../../src/apps/cache/index.ts';
 import { matchesIntegrity } from '../../../src/apps/cache/integrity.ts';
 import { freshnessOf } from '../../../src/apps/cache/responses.ts';
@@ -201,7 +201,7 @@ describe('an integrity value', () => {
         (await matchesIntegrity(new Blob(['right']), [junk, ...hashes].join(' '))) === expected
       );
     };
-    return fc.assert(fc.asyncProperty(fc.array(item, { maxLength: 3 }), fc.string(), decides), {
+    return fc.assert(fc.property(fc.array(item, { maxLength: 3 }), fc.string(), decides), {
       seed: 1,
     });
   });

@@ -1,6 +1,6 @@
 import { posix, win32 } from 'node:path';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DriveError, zip } from '../../../src/apps/drive/index.ts';
 import { parsePath } from '../../../src/apps/drive/names.ts';
 import { bytesOf } from '../../services/files/world.ts';
@@ -27,7 +27,7 @@ const anyPath = fc
   .map(pieces => pieces.join(''));
 
 describe('names in a drive', () => {
-  it('are refused, or stay below the root (seeded)', () => {
+  it('are refused, or stay below the root (seeded)', async () => {
     const property = fc.property(anyPath, path => {
       let names: string[];
       try {
@@ -39,13 +39,13 @@ describe('names in a drive', () => {
       expect(posix.resolve(joined)).to.equal(joined);
       expect(parsePath(joined.normalize('NFD'))).to.deep.equal(names);
     });
-    fc.assert(property, { seed: 1, numRuns: 500 });
+    await fc.assert(property, { seed: 1, numRuns: 500 });
   });
 });
 
 describe('a zip', () => {
   it('has every file under a distinct name that all systems extract inside the target (seeded)', async () => {
-    const property = fc.asyncProperty(fc.array(anyPath, { maxLength: 8 }), async paths => {
+    const property = fc.property(fc.array(anyPath, { maxLength: 8 }), async paths => {
       const items = [...paths, ...paths].map((path, i) => ({ path, data: dataOf(`${i}`) }));
       const entries = unzip(await bytesOf(zip(items)));
       expect([...entries.values()].map(String)).to.deep.equal(items.map((_, i) => `${i}`));

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as v from 'valibot';
 import { collection } from '../../../src/services/collections/index.ts';
 import { openGrants, type Grant, type Grants } from '../../../src/apps/grants/index.ts';
@@ -274,7 +274,7 @@ describe('grants', () => {
     const changed = fc
       .tuple(fc.nat(token.length), fc.nat(2), fc.string({ maxLength: 2 }))
       .map(([at, count, text]) => token.slice(0, at) + text + token.slice(at + count));
-    const property = fc.asyncProperty(fc.oneof(changed, fc.constant(`${token}==`)), async text => {
+    const property = fc.property(fc.oneof(changed, fc.constant(`${token}==`)), async text => {
       expect((await tokens.verify('tabring-grant', GrantClaims, text))?.id ?? id).to.equal(id);
     });
     await fc.assert(property, { seed: 1, numRuns: isLong ? 2_000 : 50 });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SitesError } from '../../../src/apps/sites/index.ts';
 import { checkHost } from '../../../src/apps/sites/origin.ts';
 import { checkPath, pathOfUrl } from '../../../src/apps/sites/paths.ts';
@@ -30,7 +30,7 @@ const urlOf = (path: string): URL =>
   new URL(`https://site.invalid/${path.split('/').map(encodeURIComponent).join('/')}`);
 
 describe('the path of a file in a site', () => {
-  it('is refused, or found by its URL in both Unicode forms', () => {
+  it('is refused, or found by its URL in both Unicode forms', async () => {
     let acceptedCount = 0;
     const isFound = (given: string): void => {
       let path: string;
@@ -44,16 +44,16 @@ describe('the path of a file in a site', () => {
         expect(pathOfUrl(urlOf(given.normalize(form)).pathname)).to.equal(path);
       }
     };
-    fc.assert(fc.property(TEXT, isFound), RUNS);
+    await fc.assert(fc.property(TEXT, isFound), RUNS);
     expect(acceptedCount).to.be.within(100, 400);
   });
 
-  it('never leaves the root, whatever a URL says', () => {
+  it('never leaves the root, whatever a URL says', async () => {
     const staysInside = (text: string): boolean =>
       !pathOfUrl(new URL(`https://site.invalid/${text}`).pathname)
         ?.split('/')
         .includes('..');
-    fc.assert(fc.property(TEXT, staysInside), RUNS);
+    await fc.assert(fc.property(TEXT, staysInside), RUNS);
     expect(['/', '/a/', '/100%', '/%ff', '/a%2Fb'].map(pathOfUrl)).to.deep.equal([
       ...['index.html', 'a/index.html', '100%', null, null],
     ]);

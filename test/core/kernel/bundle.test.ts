@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bundle, sizeInBundle, unbundle } from '../../../src/core/kernel/bundle.ts';
 import { encode } from '../../../src/core/kernel/codec.ts';
 
@@ -8,8 +8,8 @@ const part = fc
   .map(value => encode(value));
 
 describe('a bundle of messages', () => {
-  it('unbundles to its parts in order, and has the size that sizeInBundle predicts', () => {
-    fc.assert(
+  it('unbundles to its parts in order, and has the size that sizeInBundle predicts', async () => {
+    await fc.assert(
       fc.property(fc.array(part, { minLength: 1, maxLength: 20 }), parts => {
         const bytes = bundle(parts);
         const size = parts.reduce((sum, one) => sum + sizeInBundle(one), 1);
@@ -32,8 +32,8 @@ describe('a bundle of messages', () => {
     }
   });
 
-  it('never throws on random bytes, and yields no more bytes than it has', () => {
-    fc.assert(
+  it('never throws on random bytes, and yields no more bytes than it has', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), bytes => {
         const parts = unbundle(bytes) ?? [];
         expect(parts.reduce((sum, { length }) => sum + length, 0)).to.be.at.most(bytes.length);

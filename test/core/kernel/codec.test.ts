@@ -1,6 +1,6 @@
 import { decode as unpack, encode as pack, ExtData } from '@msgpack/msgpack';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   CODEC_VERSION,
   decode,
@@ -34,8 +34,8 @@ describe('text that begins with U+FEFF', () => {
     .tuple(fc.nat(2), text, fc.constantFrom(0, 10, 197, 198, 300, 70_000))
     .map(([count, rest, length]) => '\ufeff'.repeat(count) + rest + 'x'.repeat(length));
 
-  it('is decoded unchanged at any length, as a string and as the name of a member', () => {
-    fc.assert(
+  it('is decoded unchanged at any length, as a string and as the name of a member', async () => {
+    await fc.assert(
       fc.property(marked, marked, anyValue, (one, other, rest) => {
         const bytes = new TextEncoder().encode(one);
         for (const value of [one, { [`${one}.`]: [other, bytes, rest], [`${other}!`]: one }]) {
@@ -84,13 +84,18 @@ function slowly(body: Uint8Array): { readonly value: Value } | null {
 }
 
 describe('codec', () => {
-  it('decodes every encoded value unchanged', () => {
-    fc.assert(
+  it('decodes every encoded value unchanged', async () => {
+    await fc.assert(
       fc.property(anyValue, value => {
         expect(isValue(value)).to.equal(true);
         expect(decode(encode(value))?.value).to.deep.equal(value);
       }),
     );
+  });
+
+  it('decodes members that have the names of built-in properties', () => {
+    const value = { constructor: 'Ferrari', prototype: { constructor: 1, toString: 2 } };
+    expect(JSON.stringify(decode(encode(value)))).to.equal(JSON.stringify({ value }));
   });
 
   it('writes its version first, and rejects another version', () => {
@@ -100,8 +105,8 @@ describe('codec', () => {
     expect(decode(bytes)).to.equal(null);
   });
 
-  it('decodes random bytes to a valid value or to null, without throwing', () => {
-    fc.assert(
+  it('decodes random bytes to a valid value or to null, without throwing', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), noise => {
         const bytes = Uint8Array.of(CODEC_VERSION, ...noise);
         const decoded = decode(bytes);
@@ -111,9 +116,9 @@ describe('codec', () => {
     );
   });
 
-  it('decodes corrupted bytes as MessagePack with a full validation does', () => {
+  it('decodes corrupted bytes as MessagePack with a full validation does', async () => {
     const changes = fc.array(fc.tuple(fc.nat(), tellingByte), { maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(anyValue, changes, (value, some) => {
         const bytes = encode(value);
         for (const [at, byte] of some) bytes[1 + (at % (bytes.length - 1))] = byte;
@@ -144,8 +149,8 @@ describe('codec', () => {
     }
   });
 
-  it('rejects truncated input and trailing bytes', () => {
-    fc.assert(
+  it('rejects truncated input and trailing bytes', async () => {
+    await fc.assert(
       fc.property(anyValue, fc.nat(), (value, at) => {
         const bytes = encode(value);
         if (bytes.length > 2) {

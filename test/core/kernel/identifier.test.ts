@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   distance,
   idOf,
@@ -38,12 +38,12 @@ describe('identifiers', () => {
     expect(2 * SPACE).to.be.below(Number.MAX_SAFE_INTEGER);
   });
 
-  it('are valid for every hashed string', () => {
-    fc.assert(fc.property(fc.string({ unit: 'grapheme' }), text => isId(idOf(text))));
+  it('are valid for every hashed string', async () => {
+    await fc.assert(fc.property(fc.string({ unit: 'grapheme' }), text => isId(idOf(text))));
   });
 
-  it('have clockwise distances that add up to the circle, from a to b and back', () => {
-    fc.assert(
+  it('have clockwise distances that add up to the circle, from a to b and back', async () => {
+    await fc.assert(
       fc.property(id, id, (a, b) => {
         expect(toId(a + distance(a, b))).to.equal(b);
         if (a !== b) expect(distance(a, b) + distance(b, a)).to.equal(SPACE);
@@ -51,8 +51,8 @@ describe('identifiers', () => {
     );
   });
 
-  it('are in an open or half-open interval exactly if their distance from its start says so', () => {
-    fc.assert(
+  it('are in an open or half-open interval exactly if their distance from its start says so', async () => {
+    await fc.assert(
       fc.property(id, id, id, (x, from, to) => {
         expect(inOpenClosed(x, from, to)).to.equal(walks(from, to, { from: false, to: true }, x));
         expect(inClosedOpen(x, from, to)).to.equal(walks(from, to, { from: true, to: false }, x));
@@ -61,8 +61,8 @@ describe('identifiers', () => {
     );
   });
 
-  it('keep their interval membership under a rotation of the circle', () => {
-    fc.assert(
+  it('keep their interval membership under a rotation of the circle', async () => {
+    await fc.assert(
       fc.property(id, id, id, anyId, (x, from, to, turn) => {
         const [y, a, b] = [x, from, to].map(value => toId(value + turn)) as [Id, Id, Id];
         expect(inOpenClosed(y, a, b)).to.equal(inOpenClosed(x, from, to));
@@ -72,8 +72,8 @@ describe('identifiers', () => {
     );
   });
 
-  it('each belong to exactly one of the ranges that partition the circle', () => {
-    fc.assert(
+  it('each belong to exactly one of the ranges that partition the circle', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(id, { minLength: 1, maxLength: 9 }), id, (positions, x) => {
         const sorted = [...positions].sort((a, b) => a - b);
         const owners = sorted.filter((to, i) => inOpenClosed(x, sorted.at(i - 1) as Id, to));

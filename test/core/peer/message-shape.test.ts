@@ -1,7 +1,7 @@
 // The limits on a received message bound the work of decoding it, and admit the largest real message.
 import { Decoder } from '@msgpack/msgpack';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CODEC_VERSION, DEPTH_MAX, encode, isValue } from '../../../src/core/kernel/codec.ts';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { prescan } from '../../../src/core/kernel/prescan.ts';
@@ -72,7 +72,7 @@ describe('the limits of a message', () => {
     expect(decodeReceived(encode(largest))).not.to.equal(undefined);
   });
 
-  it('are checked exactly, before decoding', () => {
+  it('are checked exactly, before decoding', async () => {
     const { value: anyValue } = fc.letrec<{ value: Value }>(tie => ({
       value: fc.oneof(
         { maxDepth: 5, depthSize: 'large' },
@@ -83,7 +83,7 @@ describe('the limits of a message', () => {
     }));
     const depth = fc.constantFrom(0, 1, 2, 3, 4, DEPTH_MAX);
 
-    fc.assert(
+    await fc.assert(
       fc.property(
         anyValue,
         depth,

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { distance, SPACE, type Id } from '../../../src/core/kernel/identifier.ts';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { BRANCH_HEIGHT_MAX } from '../../../src/core/ring/ring-message.ts';
@@ -18,11 +18,11 @@ describe('RingState', () => {
     expect(state.predConfirmedMs).to.equal(65_500);
   });
 
-  it('keeps successors in clockwise order, each once in its newest run, without departed peers', () => {
+  it('keeps successors in clockwise order, each once in its newest run, without departed peers', async () => {
     const anyRef = fc
       .tuple(fc.nat(19), fc.integer({ min: 0, max: SPACE - 1 }), fc.integer({ min: 1, max: 3 }))
       .map(([name, position, incarnation]) => ref(`p${name}`, position, incarnation));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyRef, { maxLength: 30 }), fc.nat(19), (refs, goneName) => {
         const state = new RingState(self);
         state.markGone(`p${goneName}` as PeerId, 2, Infinity);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { distance, inOpenOpen, SPACE, type Id } from '../../../src/core/kernel/identifier.ts';
 import { Placement, type CellRun } from '../../../src/core/replication/views/placement.ts';
 import { splitPoint } from '../../../src/core/ring/split.ts';
@@ -12,8 +12,8 @@ const terms = fc.record({
 const chance = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
 
 describe('the position of a joiner', () => {
-  it('lies inside the range, and halves its cells', () => {
-    fc.assert(
+  it('lies inside the range, and halves its cells', async () => {
+    await fc.assert(
       fc.property(id, id, terms, chance, (from, to, network, random) => {
         const placement = new Placement(network);
         const size = (run: CellRun | null) => (run ? placement.size(run) : 0);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { distance, SPACE, toId } from '../../../src/core/kernel/identifier.ts';
 import { IDEALS_MAX } from '../../../src/core/routing/finger-message.ts';
 import {
@@ -18,8 +18,8 @@ const anyReach = fc
   .map(([power, factor]) => Math.min(SPACE - 1, Math.floor(2 ** power * factor)));
 
 describe('ideals', () => {
-  it('have exact level widths, down to the last level', () => {
-    fc.assert(
+  it('have exact level widths, down to the last level', async () => {
+    await fc.assert(
       fc.property(anyArity, arity => {
         const widths = levelWidths(arity);
         widths.forEach((width, i) => {
@@ -30,8 +30,8 @@ describe('ideals', () => {
     );
   });
 
-  it('lie at j·⌊SPACE/k^i⌋ beyond the successor, also across zero', () => {
-    fc.assert(
+  it('lie at j·⌊SPACE/k^i⌋ beyond the successor, also across zero', async () => {
+    await fc.assert(
       fc.property(anyId, anyArity, anyReach, (self, arity, reach) => {
         const distances = idealsOf(self, reach, arity).map(ideal => distance(self, ideal));
         const all = levelWidths(arity).flatMap(width =>
@@ -43,8 +43,8 @@ describe('ideals', () => {
     );
   });
 
-  it('number at most k − 1 on each level, and fit into one message', () => {
-    fc.assert(
+  it('number at most k − 1 on each level, and fit into one message', async () => {
+    await fc.assert(
       fc.property(anyId, anyArity, anyReach, (self, arity, reach) => {
         const ideals = idealsOf(self, reach, arity);
         const levels = Math.ceil(Math.log(SPACE / Math.max(1, reach)) / Math.log(arity)) + 1;
@@ -54,8 +54,8 @@ describe('ideals', () => {
     );
   });
 
-  it('start an interval for every key, and the key lies within its width', () => {
-    fc.assert(
+  it('start an interval for every key, and the key lies within its width', async () => {
+    await fc.assert(
       fc.property(anyId, anyId, anyArity, (self, key, arity) => {
         fc.pre(distance(self, key) > 1);
         const widths = levelWidths(arity);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { distance, SPACE, toId } from '../../../src/core/kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../../../src/core/kernel/machine.ts';
 import { intervalStart, levelWidths } from '../../../src/core/routing/ideals.ts';
@@ -70,7 +70,7 @@ describe('chooseHop', () => {
     expect(choose(known, 0.49, { unusable: known })).to.equal(null);
   });
 
-  it('advances at least as far as the finger for the key, for any round trips', () => {
+  it('advances at least as far as the finger for the key, for any round trips', async () => {
     const peers = fc.uniqueArray(fc.double({ min: 0.0001, max: 0.9999, noNaN: true }), {
       minLength: 1,
       maxLength: 30,
@@ -79,7 +79,7 @@ describe('chooseHop', () => {
       minLength: 30,
       maxLength: 30,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         peers,
         roundTripMs,

@@ -45,14 +45,11 @@ function run(seed: number, crashCount: number) {
   const [first, late, ...others] = sim.members;
   const written = new Map<string, readonly string[]>();
   const calls = [observe(sim, first!)];
-  let openCount = 0;
   const write = (number: number, attempt: number): void => {
     const host = sim.random.pick(others.filter(({ peer }) => peer));
     const keys = sim.random.sample(ALL, 1 + (number % ALL.length));
-    openCount += 1;
     const items = keys.map(key => ({ key, base: null, value: bytes(`${number}`) }));
     sim.call(host, { type: 'commit', items, attempt }, ({ type }) => {
-      openCount -= 1;
       if (type === 'committed') written.set(`${number}`, keys);
       else if (type === 'conflict') sim.after(20, () => write(number, attempt + 1));
     });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { castVote, type CastVotes } from '../../../src/core/replication/locks/cast-votes.ts';
 import type { Plan } from '../../../src/core/replication/locks/plan.ts';
@@ -93,7 +93,7 @@ describe('VoteTally', () => {
     expect(decided?.items[0]?.version).to.deep.equal(versionOf(2, '!tag'));
   });
 
-  it('decides the same outcome as any leader, also after new cells have inherited the votes', () => {
+  it('decides the same outcome as any leader, also after new cells have inherited the votes', async () => {
     const vote = fc.constantFrom(null, null, 4, 4, 4, 4, 4, 5, undefined);
     const arbitrary = fc.constantFrom(3, 4, 5).chain(degree =>
       fc.record({
@@ -107,7 +107,7 @@ describe('VoteTally', () => {
       }),
     );
     let decidedCount = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(arbitrary, ({ cast, op, changes }) => {
         const degree = cast.length;
         const majority = Math.floor(degree / 2) + 1;

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { SyntaxKind, type Identifier, type Node, type SourceFile } from 'typescript/unstable/ast';
-import * as is from 'typescript/unstable/ast/is';
-import { API, SymbolFlags, type Checker, type Symbol, type Type } from 'typescript/unstable/sync';
+import { SyntaxKind, type Identifier, type Node, type SourceFile } from 'typescript/ast';
+import * as is from 'typescript/ast/is';
+import { API, SymbolFlags, type Checker, type Symbol, type Type } from 'typescript/sync';
 import { fromRoot, ROOT } from '../../support/runner/files.ts';
 import { TextFeatures } from './text-features.ts';
 
@@ -155,8 +155,8 @@ export function findUses(wanted: ReadonlySet<string>): Map<string, Uses> {
   try {
     const config = join(import.meta.dirname, 'tsconfig.json');
     const { program, checker, rootFiles } = api
-      .updateSnapshot({ openProjects: [config] })
-      .getProject(config)!;
+      .createSnapshot({ openProjects: [config] })
+      .getConfiguredProject(config)!;
     const finder = new Finder(checker, wanted);
     return new Map(
       rootFiles.map(file => [fromRoot(file), finder.usesOf(program.getSourceFile(file)!)]),

@@ -89,8 +89,8 @@ describe('an answer of the signaling server', () => {
     }
   });
 
-  it('never throws anything unexpected, whatever it is', () => {
-    fc.assert(
+  it('never throws anything unexpected, whatever it is', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 100, max: 599 }), fc.jsonValue(), (status, json) => {
         read(() => parseAnswer(status, JSON.stringify(json)));
         read(() => parseHello(status, JSON.stringify(json)));
@@ -100,8 +100,8 @@ describe('an answer of the signaling server', () => {
 });
 
 describe('messages of other pages', () => {
-  it('are null if they are anything else', () => {
-    fc.assert(
+  it('are null if they are anything else', async () => {
+    await fc.assert(
       fc.property(fc.anything(), value => {
         expect(parseBroadcast(value)).to.equal(null);
         expect(parsePeerServerMessage(value)).to.equal(null);

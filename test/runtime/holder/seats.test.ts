@@ -59,18 +59,18 @@ describe('the name of a seat', () => {
     { noNullPrototype: true },
   );
 
-  it('is read back in its own network only', () => {
+  it('is read back in its own network only', async () => {
     const property = fc.property(text, text, seats, (network, more, shown) => {
       expect(parseSeatName(network, nameOfSeat(network, shown))).to.deep.equal(shown);
       expect(parseSeatName(network, nameOfSeat(`${network}/${more}`, shown))).to.equal(null);
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 
-  it('is null for any other text', () => {
+  it('is null for any other text', async () => {
     const property = fc.property(fc.oneof(fc.string(), fc.json()), other => {
       expect(parseSeatName('n', `tabring/seat/n/${other}`)).to.equal(null);
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 });

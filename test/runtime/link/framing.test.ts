@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   cutIntoFrames,
   FRAME_BYTES_MAX,
@@ -63,8 +63,8 @@ const garbage = fc.oneof(
 );
 
 describe('framing', () => {
-  it('cuts into frames of at most 16 KiB that give the message back (property)', () => {
-    fc.assert(
+  it('cuts into frames of at most 16 KiB that give the message back (property)', async () => {
+    await fc.assert(
       fc.property(fc.array(size, { minLength: 1, maxLength: 5 }), fc.nat(), (sizes, first) => {
         const reassembler = new Reassembler();
         const messages = sizes.map((bytes, i) => filled(bytes, i));
@@ -77,9 +77,9 @@ describe('framing', () => {
     );
   });
 
-  it('lets the good messages through whatever else arrives between them (fuzzed)', () => {
+  it('lets the good messages through whatever else arrives between them (fuzzed)', async () => {
     let droppedCount = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(garbage, { maxLength: 20 }), size, (frames, bytes) => {
         const reassembler = new Reassembler();
         for (const one of frames) reassembler.take(one);
@@ -93,8 +93,8 @@ describe('framing', () => {
     expect(droppedCount, 'too mild a test').to.be.above(1_000);
   });
 
-  it('keeps a message under way when single bad frames come in between (fuzzed)', () => {
-    fc.assert(
+  it('keeps a message under way when single bad frames come in between (fuzzed)', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 64 }), { maxLength: 9 }), junk => {
         const reassembler = new Reassembler();
         const frames: Uint8Array[] = cutIntoFrames(filled(10 * PAYLOAD_BYTES_MAX, 5), 0);
@@ -106,13 +106,13 @@ describe('framing', () => {
     );
   });
 
-  it('never mixes two messages, whichever frames are lost, doubled or out of place (fuzzed)', () => {
+  it('never mixes two messages, whichever frames are lost, doubled or out of place (fuzzed)', async () => {
     const sizes = [3 * PAYLOAD_BYTES_MAX, 20, 3 * PAYLOAD_BYTES_MAX, 2 * PAYLOAD_BYTES_MAX + 1];
     const messages = sizes.map((bytes, i) => filled(bytes, i));
     const frames = messages.flatMap((message, i) => cutIntoFrames(message, i));
     const order = fc.array(fc.integer({ min: 0, max: frames.length - 1 }), { maxLength: 40 });
     let messageCount = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(order, indexes => {
         const got = takeAll(new Reassembler(), indexes.map(i => frames[i]!)); // prettier-ignore
         for (const message of got) expectMessages([message], [messages[message[0]!]!]);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SIGNAL_CHARS_MAX } from '../../../src/runtime/link/link.ts';
 import { formatSignal, parseSignal } from '../../../src/runtime/link/signal.ts';
 
@@ -59,13 +59,13 @@ describe('signals', () => {
     expect(parseSignal(JSON.stringify(long))).to.equal(null);
   });
 
-  it('are never guessed from any other text (fuzzed)', () => {
+  it('are never guessed from any other text (fuzzed)', async () => {
     const text = fc.oneof(
       fc.string(),
       fc.json(),
       fc.string({ maxLength: 40 }).map(s => `{${s}`),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(text, one => {
         expect(parseSignal(one)).to.equal(null);
       }),

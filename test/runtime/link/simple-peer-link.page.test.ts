@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   SIGNAL_CHARS_MAX,
   type Link,
@@ -173,11 +173,10 @@ describe('negotiateSimplePeer', () => {
       signal.map(value => JSON.stringify(value)),
     );
     let failedCount = 0;
+    const lists = fc.array(text, { minLength: 1, maxLength: 4 });
+    const samples = await fc.sample(lists, { numRuns: 60, seed: 1 });
     for (const isInitiator of [true, false]) {
-      for (const texts of fc.sample(fc.array(text, { minLength: 1, maxLength: 4 }), {
-        numRuns: 60,
-        seed: 1,
-      })) {
+      for (const texts of samples) {
         const negotiation = negotiateAlone(isInitiator, 100);
         for (const one of texts) negotiation.signal(one);
         const error = await tabringErrorOf(negotiation.link);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   parseLastFrames,
   parsePageFrame,
@@ -46,14 +46,14 @@ const KINDS = [
 
 for (const { name, parse, frames } of KINDS) {
   describe(`the text frames of ${name}`, () => {
-    it('are parsed as they were written, without unknown fields', () => {
+    it('are parsed as they were written, without unknown fields', async () => {
       const property = fc.property(frames, fc.jsonValue(), (frame, later) => {
         expect(parse(JSON.stringify({ ...frame, later }))).to.deep.equal(frame);
       });
-      fc.assert(property, RUNS);
+      await fc.assert(property, RUNS);
     });
 
-    it('are refused if they are cut short, or a field has a wrong value', () => {
+    it('are refused if they are cut short, or a field has a wrong value', async () => {
       const wrong = fc.constantFrom(
         null,
         -1,
@@ -72,12 +72,12 @@ for (const { name, parse, frames } of KINDS) {
         const changed = { ...frame, [fields[at % fields.length]!]: value };
         expect(parse(JSON.stringify(changed))).to.equal(null);
       });
-      fc.assert(property, RUNS);
+      await fc.assert(property, RUNS);
     });
 
-    it('are not found in arbitrary text', () => {
+    it('are not found in arbitrary text', async () => {
       const texts = fc.oneof(fc.string({ unit: 'binary' }), fc.json());
-      fc.assert(
+      await fc.assert(
         fc.property(texts, json => parse(json) === null),
         RUNS,
       );

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FramedLink } from '../../../src/runtime/link/framed-link.ts';
 import { KeyExchange } from '../../../src/runtime/tunnel/cipher.ts';
 import { TunnelPort } from '../../../src/runtime/tunnel/tunnel-port.ts';
@@ -28,7 +28,7 @@ describe('TunnelPort', () => {
   const frames = fc.array(fc.uint8Array({ minLength: 1, maxLength: 100 }), { minLength: 3 });
 
   for (const [fault, apply] of Object.entries(FAULTS)) {
-    it(`delivers exactly the frames before one that is ${fault}, and ends`, () => {
+    it(`delivers exactly the frames before one that is ${fault}, and ends`, async () => {
       const property = fc.property(frames, fc.nat(), fc.nat(), (sent, place, bit) => {
         const [a, b] = pair();
         const events: unknown[] = [];
@@ -40,7 +40,7 @@ describe('TunnelPort', () => {
         for (const sealed of a.wire) b.port.receive(sealed);
         expect(events).to.deep.equal([...sent.slice(0, at), 'failed']);
       });
-      fc.assert(property, { seed: 1, numRuns: 10 });
+      await fc.assert(property, { seed: 1, numRuns: 10 });
     });
   }
 

@@ -1,7 +1,7 @@
 // A log's items go into blocks, and come back whole, whichever request is the last before a crash.
 import { bytesToHex } from '@noble/hashes/utils.js';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Change } from '../../../src/core/kernel/machine.ts';
 import { digestOfItems } from '../../../src/core/replication/content/digest.ts';
 import { tableOf } from '../../../src/core/replication/content/item-table.ts';
@@ -68,19 +68,19 @@ describe('a block', () => {
     .array(fc.tuple(fc.string({ unit: 'grapheme' }), fc.option(fc.nat(3_000))), { minLength: 1 })
     .map(list => list.map(([key, bytes]) => lab.item(key, bytes)));
 
-  it('is read back unchanged', () => {
+  it('is read back unchanged', async () => {
     const property = fc.property(items, given => {
       expect(textsOf(itemsIn(parseBlock(packBlock(given))!))).to.eql(textsOf(given));
     });
-    fc.assert(property, SEEDED);
+    await fc.assert(property, SEEDED);
   });
 
-  it('is refused if it is cut short, or is noise', () => {
+  it('is refused if it is cut short, or is noise', async () => {
     const property = fc.property(items, fc.nat(100), fc.uint8Array(), (given, length, noise) => {
       expect(parseBlock(packBlock(given).subarray(0, length))).to.equal(null);
       expect(parseBlock(noise)).to.equal(null);
     });
-    fc.assert(property, SEEDED);
+    await fc.assert(property, SEEDED);
   });
 
   it('has one of eight sizes between two powers of two', () => {

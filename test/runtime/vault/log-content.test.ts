@@ -1,6 +1,6 @@
 import { concatBytes } from '@noble/hashes/utils.js';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { contentsOf, entriesIn, entryOf } from '../../../src/runtime/vault/log/log-content.ts';
 import { CONTENT_BYTES_MAX } from '../../../src/runtime/vault/log/record-cipher.ts';
 
@@ -20,16 +20,16 @@ const entries = fc.array(
 const writeOf = (contents: Uint8Array[]) => concatBytes(...contents.map(one => one.subarray(1)));
 
 describe("a write in a vault's log", () => {
-  it('fits into records, and is read back unchanged', () => {
+  it('fits into records, and is read back unchanged', async () => {
     const property = fc.property(entries, written => {
       const contents = contentsOf(written);
       for (const { length } of contents) expect(length).to.be.at.most(CONTENT_BYTES_MAX);
       expect(entriesIn(writeOf(contents))).to.eql(written);
     });
-    fc.assert(property, SEEDED);
+    await fc.assert(property, SEEDED);
   });
 
-  it('is refused with up to four bytes too few or too many', () => {
+  it('is refused with up to four bytes too few or too many', async () => {
     const property = fc.property(
       entries,
       fc.uint8Array({ minLength: 1, maxLength: 4 }),
@@ -39,6 +39,6 @@ describe("a write in a vault's log", () => {
         expect(entriesIn(concatBytes(write, more))).to.equal(null);
       },
     );
-    fc.assert(property, SEEDED);
+    await fc.assert(property, SEEDED);
   });
 });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Value } from '../../../src/index.ts';
 import { encode } from '../../../src/kit/codec.ts';
 import { AccessError } from '../../../src/services/access/errors.ts';
@@ -166,7 +166,7 @@ describe('the parser of frames', () => {
     }
   });
 
-  it('joins pieces only if their lengths agree, and stay within the limit of frames', () => {
+  it('joins pieces only if their lengths agree, and stay within the limit of frames', async () => {
     const restCount = fc.oneof(fc.nat(4), fc.constant(2 ** 21));
     const piece = fc.record({
       type: fc.constant('piece' as const),
@@ -184,10 +184,10 @@ describe('the parser of frames', () => {
         if (result !== 'more') expect([...result]).to.deep.equal(bytes.splice(0));
       }
     };
-    fc.assert(fc.property(fc.array(piece), check), SEEDED);
+    await fc.assert(fc.property(fc.array(piece), check), SEEDED);
   });
 
-  it('returns null or a frame that it would read again, whatever the bytes', () => {
+  it('returns null or a frame that it would read again, whatever the bytes', async () => {
     const damaged = fc
       .tuple(fc.constantFrom(...FRAMES, ...GATEWAY_FRAMES), fc.nat(), fc.nat(255), fc.nat(3))
       .map(([frame, at, byte, cut]) => {
@@ -208,11 +208,11 @@ describe('the parser of frames', () => {
         if (frame) parsedCount += 1;
       }
     };
-    fc.assert(fc.property(inputs, check), { ...SEEDED, numRuns: 3_000 });
+    await fc.assert(fc.property(inputs, check), { ...SEEDED, numRuns: 3_000 });
     expect(parsedCount).to.be.within(50, 900);
   });
 
-  it('carries the arguments of actions, and refuses malformed ones', () => {
+  it('carries the arguments of actions, and refuses malformed ones', async () => {
     const values = [
       fc.constant(undefined),
       fc.date({ noInvalidDate: true }),
@@ -220,7 +220,7 @@ describe('the parser of frames', () => {
       fc.string(),
       fc.uint8Array(),
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.anything({ values, key: fc.stringMatching(/^[a-z]+$/) }),
         args => void expect(unpack(pack(args))).to.deep.equal(args),
@@ -234,7 +234,7 @@ describe('the parser of frames', () => {
         expect(error).to.be.instanceOf(AccessError);
       }
     };
-    fc.assert(fc.property(fc.jsonValue(), check), SEEDED);
+    await fc.assert(fc.property(fc.jsonValue(), check), SEEDED);
   });
 
   it('passes on only calls that the gateway answers without an error of its own', () =>
@@ -246,9 +246,10 @@ describe('the parser of frames', () => {
           raw.batch('comments', 'put', text('a', raw.id)),
           raw.batch('comments', 'update', { id: 'a', changes: { text: 'b' } }),
         ];
-        const parsed = fc
-          .sample(changed(calls, 2), { ...SEEDED, numRuns: 1_500 })
-          .filter(call => parseClientFrame(encode({ type: 'call', id: 1, call } as Value)));
+        const samples = await fc.sample(changed(calls, 2), { ...SEEDED, numRuns: 1_500 });
+        const parsed = samples.filter(call =>
+          parseClientFrame(encode({ type: 'call', id: 1, call } as Value)),
+        );
         expect(parsed.length).to.be.above(100);
         for (const [at, call] of parsed.entries()) {
           const actions = (call as { actions?: object[] }).actions?.map(action => ({

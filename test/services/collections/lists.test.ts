@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { allow, serve } from '../../../src/services/access/gateway/index.ts';
 import {
   collection,
@@ -33,41 +33,41 @@ const states = fc.array(fc.constantFrom('x', 'y', 'z'), { maxLength: 3 });
 const orders = (...all: string[]) => fc.constantFrom(...all.map(one => one.split(' ')));
 
 /** Each order is complete, except for the key. */
-const CASES = fc
-  .sample(
-    fc.record({
-      shape: fc.oneof(
-        fc.tuple(
-          fc.record({ team: teams }),
-          orders('due', 'team due', 'due team', 'code', 'team code', 'code team'),
-        ),
-        fc.tuple(fc.record({ team: teams, state: states }), orders('due', 'state due team')),
-        fc.tuple(
-          fc.record({ id: fc.array(fc.nat(30), { maxLength: 20 }), state: states }),
-          orders('id', 'due'),
-        ),
-        fc.tuple(fc.record({ id: fc.array(fc.nat(30), { maxLength: 9 }) }), orders('id')),
+const SHAPES = await fc.sample(
+  fc.record({
+    shape: fc.oneof(
+      fc.tuple(
+        fc.record({ team: teams }),
+        orders('due', 'team due', 'due team', 'code', 'team code', 'code team'),
       ),
-      reverse: fc.boolean(),
-      size: fc.integer({ min: 1, max: 5 }),
-    }),
-    { seed: 1, numRuns: 40 },
-  )
-  .map(({ shape: [lists, order], reverse, size }) => {
-    const entries = Object.entries(lists) as [keyof Task, unknown[]][];
-    const place = (task: Task): string =>
-      [...order, 'id'].map(field => String(task[field as keyof Task] ?? '').padStart(2)).join();
-    const rows = TASKS.filter(task => entries.every(([field, list]) => list.includes(task[field])));
-    rows.sort((a, b) => (place(a) < place(b) !== reverse ? -1 : 1));
-    const where = Object.fromEntries(entries.map(([field, list]) => [field, { in: list }]));
-    return {
-      where,
-      order: order as (keyof Task)[],
-      reverse,
-      size,
-      rows,
-    };
-  });
+      fc.tuple(fc.record({ team: teams, state: states }), orders('due', 'state due team')),
+      fc.tuple(
+        fc.record({ id: fc.array(fc.nat(30), { maxLength: 20 }), state: states }),
+        orders('id', 'due'),
+      ),
+      fc.tuple(fc.record({ id: fc.array(fc.nat(30), { maxLength: 9 }) }), orders('id')),
+    ),
+    reverse: fc.boolean(),
+    size: fc.integer({ min: 1, max: 5 }),
+  }),
+  { seed: 1, numRuns: 40 },
+);
+
+const CASES = SHAPES.map(({ shape: [lists, order], reverse, size }) => {
+  const entries = Object.entries(lists) as [keyof Task, unknown[]][];
+  const place = (task: Task): string =>
+    [...order, 'id'].map(field => String(task[field as keyof Task] ?? '').padStart(2)).join();
+  const rows = TASKS.filter(task => entries.every(([field, list]) => list.includes(task[field])));
+  rows.sort((a, b) => (place(a) < place(b) !== reverse ? -1 : 1));
+  const where = Object.fromEntries(entries.map(([field, list]) => [field, { in: list }]));
+  return {
+    where,
+    order: order as (keyof Task)[],
+    reverse,
+    size,
+    rows,
+  };
+});
 
 interface Readable {
   all(): Promise<Task[]>;

@@ -53,43 +53,43 @@ const number = fc.oneof(
 const part: fc.Arbitrary<KeyPart> = fc.oneof(fc.constant(null), fc.boolean(), number, text);
 const parts = fc.array(part, { maxLength: 4 });
 
-function forAll<Values extends [unknown, ...unknown[]]>(
+async function forAll<Values extends [unknown, ...unknown[]]>(
   ...property: Parameters<typeof fc.property<Values>>
-): void {
-  fc.assert(fc.property<Values>(...property), { seed: 1, numRuns: 2_000 });
+): Promise<void> {
+  await fc.assert(fc.property<Values>(...property), { seed: 1, numRuns: 2_000 });
 }
 
 describe('a sort key', () => {
-  it('has bytes that compare as its values do', () => {
-    forAll(parts, parts, (a, b) => {
+  it('has bytes that compare as its values do', async () => {
+    await forAll(parts, parts, (a, b) => {
       const order = Math.sign(compareBytes(encodeKey(a), encodeKey(b)));
       expect(order).to.equal(Math.sign(compareParts(a, b)));
     });
   });
 
-  it('orders texts of which one begins like the other', () => {
-    forAll(text, text, part, part, (beginning, rest, a, b) => {
+  it('orders texts of which one begins like the other', async () => {
+    await forAll(text, text, part, part, (beginning, rest, a, b) => {
       const order = compareBytes(encodeKey([beginning, a]), encodeKey([beginning + rest, b]));
       if (rest !== '') expect(order).to.be.below(0);
     });
   });
 
-  it('gives its values back, −0 as 0', () => {
-    forAll(parts, values => {
+  it('gives its values back, −0 as 0', async () => {
+    await forAll(parts, values => {
       const expected = values.map(value => (value === 0 ? 0 : value));
       expect(decodeKey(encodeKey(values))).to.deep.equal(expected);
     });
     expect(Object.is(decodeKey(encodeKey([-0]))[0], 0)).to.equal(true);
   });
 
-  it('is compared here as the bytes are', () => {
-    forAll(text, text, (a, b) => {
+  it('is compared here as the bytes are', async () => {
+    await forAll(text, text, (a, b) => {
       expect(Math.sign(compareKeys(a, b))).to.equal(Math.sign(compareBytes(a, b)));
     });
   });
 
-  it('has nothing between itself and what is behind it', () => {
-    forAll(parts, parts, (a, b) => {
+  it('has nothing between itself and what is behind it', async () => {
+    await forAll(parts, parts, (a, b) => {
       const [key, other] = [encodeKey(a), encodeKey(b)];
       expect(compareKeys(key, behind(key))).to.be.below(0);
       if (compareKeys(other, key) > 0) {
@@ -102,8 +102,8 @@ describe('a sort key', () => {
     });
   });
 
-  it('lies between the beginning of its text and what is behind all that begin so', () => {
-    forAll(text, text, (beginning, other) => {
+  it('lies between the beginning of its text and what is behind all that begin so', async () => {
+    await forAll(text, text, (beginning, other) => {
       const from = encodeBeginning(beginning);
       const isWithin = (key: string): boolean =>
         compareKeys(key, from) >= 0 && compareKeys(key, behindAll(from)) < 0;

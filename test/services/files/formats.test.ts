@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { encode as pack } from '@msgpack/msgpack';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   createManifest,
   FILE_BYTES_MAX,
@@ -23,7 +23,7 @@ function manifestOf(size: number, pieceCount = Math.ceil(size / PIECE_BYTES)) {
 }
 
 describe('a manifest', () => {
-  it('is parsed for every size, also from the middle of a buffer', () => {
+  it('is parsed for every size, also from the middle of a buffer', async () => {
     const size = fc.oneof(fc.nat(4 * PIECE_BYTES), fc.constantFrom(0, PIECE_BYTES, 2 ** 32 + 1));
     const property = fc.property(size, fc.nat(9), (bytes, offset) => {
       const manifest = manifestOf(bytes);
@@ -32,15 +32,15 @@ describe('a manifest', () => {
       const { size: parsed, pieceCount } = parseManifest(buffer.subarray(offset))!;
       expect([parsed, pieceCount]).to.eql([bytes, manifest.pieceCount]);
     });
-    fc.assert(property, { ...RUNS, numRuns: 50 });
+    await fc.assert(property, { ...RUNS, numRuns: 50 });
   });
 
-  it('is refused unless it has one hash for each piece', () => {
+  it('is refused unless it has one hash for each piece', async () => {
     const property = fc.property(fc.nat(4 * PIECE_BYTES), fc.nat(6), (size, count) => {
       const isRight = count === Math.ceil(size / PIECE_BYTES);
       expect(parseManifest(manifestOf(size, count).bytes) !== null).to.equal(isRight);
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
   it('is refused for more than 8 GiB', () => {
@@ -48,13 +48,13 @@ describe('a manifest', () => {
     expect(parseManifest(manifestOf(FILE_BYTES_MAX + 1).bytes)).to.equal(null);
   });
 
-  it('is consistent or refused, whatever the bytes', () => {
+  it('is consistent or refused, whatever the bytes', async () => {
     const property = fc.property(fc.uint8Array({ maxLength: 80 }), fc.nat(8), (given, zeros) => {
       const bytes = new Uint8Array(given).fill(0, 0, zeros);
       const manifest = parseManifest(bytes);
       if (manifest) expect(bytes.length).to.equal(8 + 32 * Math.ceil(manifest.size / PIECE_BYTES));
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 });
 
@@ -93,27 +93,27 @@ const anyMessage: fc.Arbitrary<Message> = fc.oneof(
 );
 
 describe('a message of the swarm', () => {
-  it('is decoded as it was encoded, and not from a part of it', () => {
+  it('is decoded as it was encoded, and not from a part of it', async () => {
     const property = fc.property(anyMessage, fc.nat(), (message, cut) => {
       const encoded = encode(message).slice();
       expect(decode(encoded.subarray(0, cut % encoded.length))).to.equal(null);
       expect(decode(encoded)).to.eql({ ...message });
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  it('is valid or null after any byte has changed', () => {
+  it('is valid or null after any byte has changed', async () => {
     const property = fc.property(anyMessage, fc.nat(), fc.nat(255), (message, at, byte) => {
       const encoded = encode(message).slice();
       encoded[at % encoded.length] = byte;
       const decoded = decode(encoded);
       if (decoded) expect(Object.keys(decoded)).to.have.members(Object.keys(message));
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  it('is null for random bytes, and for fields beyond their limits', () => {
-    fc.assert(
+  it('is null for random bytes, and for fields beyond their limits', async () => {
+    await fc.assert(
       fc.property(bytes, random => decode(random) === null),
       RUNS,
     );
@@ -137,7 +137,7 @@ describe('a message of the swarm', () => {
 });
 
 describe('a bitmap', () => {
-  it('behaves as a set, and ignores bits beyond its length', () => {
+  it('behaves as a set, and ignores bits beyond its length', async () => {
     const changes = fc.array(fc.tuple(fc.nat(40), fc.boolean()));
     const property = fc.property(fc.nat(30), bytes, changes, (length, given, steps) => {
       const [first, bitmap] = [new Bitmap(length, given), new Bitmap(length, given)];
@@ -151,14 +151,14 @@ describe('a bitmap', () => {
       expect(bitmap.isFull).to.equal(model.filter(Boolean).length === length);
       expect(bitmap.differences(first)).to.eql(all.filter(i => first.has(i) !== model[i]));
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 });
 
 describe('a stream that is added', () => {
   it('gives the same pieces however it is chunked', async () => {
     const lengths = fc.array(fc.oneof(fc.nat(300_000), fc.constant(PIECE_BYTES)), { maxLength: 5 });
-    const property = fc.asyncProperty(lengths, async all => {
+    const property = fc.property(lengths, async all => {
       const chunks = all.map((length, i) => sample(length, i));
       const stream = new ReadableStream<Uint8Array>({
         start(controller) {

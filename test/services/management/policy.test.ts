@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { JOIN, until, withTabs } from '../../../bench/management/framework/tabs.ts';
 import {
   manage,
@@ -106,7 +106,7 @@ describe('the policy', () => {
       expect(manage(ring).loops().length).to.be.at.least(9);
     }));
 
-  it('is either refused by path or applied idempotently, for any input', () => {
+  it('is either refused by path or applied idempotently, for any input', async () => {
     const property = fc.property(fc.dictionary(fc.string(), fc.anything()), input => {
       try {
         const patch = copyPatch(input);
@@ -117,6 +117,6 @@ describe('the policy', () => {
         if (!(error instanceof ManagementError) || error.path === null) throw error;
       }
     });
-    fc.assert(property, { seed: 1, numRuns: 200 });
+    await fc.assert(property, { seed: 1, numRuns: 200 });
   });
 });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { sizeOf } from '../../../src/services/collections/sql/index.ts';
 import {
   BYTES_MAX,
@@ -85,7 +85,7 @@ describe('a query over tabs', () => {
     expect((await refusal(() => planQuery(' '.repeat(2_001)))).message).to.contain('at most 2000');
   });
 
-  it('is refused as syntax, or gives finite values, whatever it says', () => {
+  it('is refused as syntax, or gives finite values, whatever it says', async () => {
     const { expression } = fc.letrec<{ expression: string }>(tie => ({
       expression: fc.oneof(
         { maxDepth: 3 },
@@ -130,13 +130,13 @@ describe('a query over tabs', () => {
         if (!(error instanceof ManagementError && error.code === 'syntax')) throw error;
       }
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
     expect(runCount).to.be.above(15);
   });
 });
 
 describe('merged answers', () => {
-  it('do not depend on the tree, and agree with a direct computation', () => {
+  it('do not depend on the tree, and agree with a direct computation', async () => {
     const sql = `SELECT g, count(*), sum(n), min(n), max(n), quantile(0.9, n), top(3, n) FROM tabs GROUP BY g`;
     const tab = fc.record({ g: fc.nat(2), n: fc.integer({ min: -5_000, max: 5_000 }) });
     const property = fc.property(
@@ -162,14 +162,14 @@ describe('merged answers', () => {
         }
       },
     );
-    fc.assert(property, { seed: 1, numRuns: 30 });
+    await fc.assert(property, { seed: 1, numRuns: 30 });
   });
 
   for (const [limit, length, groupCount] of [
     ['256 groups', 4, 270],
     ['48 KiB', 4_000, 30],
   ] as const) {
-    it(`are marked beyond ${limit}, and the groups that remain are exact`, () => {
+    it(`are marked beyond ${limit}, and the groups that remain are exact`, async () => {
       const sql = 'SELECT g, count(*) FROM tabs GROUP BY g';
       // Groups of different sizes let a later merge have room for a group that an earlier one has dropped.
       const nameOf = (at: number): string =>
@@ -185,7 +185,7 @@ describe('merged answers', () => {
         expect(rows.length).to.be.within(10, 256);
         expect(rows).to.deep.equal(rows.map((_, at) => [nameOf(at), 2]));
       });
-      fc.assert(property, { seed: 1, numRuns: length > 4 ? 20 : 2 });
+      await fc.assert(property, { seed: 1, numRuns: length > 4 ? 20 : 2 });
     });
   }
 });

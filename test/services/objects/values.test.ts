@@ -30,7 +30,7 @@ describe('the values of objects', () => {
     withNullPrototype: true,
   });
 
-  it('are refused, or can be stored and have the size that was counted', () => {
+  it('are refused, or can be stored and have the size that was counted', async () => {
     let storedCount = 0;
     const sized = fc
       .nat(70_000)
@@ -43,7 +43,7 @@ describe('the values of objects', () => {
       expect(packed.bytes).to.equal(bytes.length - 1);
       expect(isSame(decode(bytes)?.value, clone(packed.value), true)).to.equal(true);
     };
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof({ arbitrary: anything, weight: 9 }, { arbitrary: sized, weight: 1 }),
         isRight,
@@ -59,15 +59,15 @@ describe('the values of objects', () => {
     expect(() => pack(data, 'data', 1_024)).to.throw(ObjectsError, 'data must be at most 1 KiB');
   });
 
-  it('are the same only if their encodings are', () => {
+  it('are the same only if their encodings are', async () => {
     const small = fc.jsonValue({ maxDepth: 2, stringUnit: fc.constantFrom('a', 'b') });
     const isRight = (a: unknown, b: unknown): void => {
       expect(isSame(a, b, true)).to.equal(JSON.stringify(a) === JSON.stringify(b));
     };
-    fc.assert(fc.property(small, small, isRight), RUNS);
+    await fc.assert(fc.property(small, small, isRight), RUNS);
   });
 
-  it('survive a ticket, and no other text is one', () => {
+  it('survive a ticket, and no other text is one', async () => {
     const name = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 10 });
     const isRight = (text: string, cut: number): void => {
       const ref = { type: 'a.b', name: text, birth: BIRTH };
@@ -76,16 +76,16 @@ describe('the values of objects', () => {
       expect(unlessRefused(() => fromTicket(`${ticket.slice(0, cut)}%`))).to.equal(null);
       expect(unlessRefused(() => fromTicket(text))).to.equal(null);
     };
-    fc.assert(fc.property(name, fc.nat(80), isRight), RUNS);
+    await fc.assert(fc.property(name, fc.nat(80), isRight), RUNS);
   });
 
-  it('are refused as corrupt when a stored row has another form', () => {
+  it('are refused as corrupt when a stored row has another form', async () => {
     const kinds = (Object.keys(SCHEMAS) as (keyof typeof SCHEMAS)[]).filter(
       kind => kind !== 'reply',
     );
     const isRight = (kind: keyof typeof SCHEMAS, value: unknown): void => {
       expect(() => parseRow(kind, [value])).to.throw(ObjectsError, `a stored ${kind} row`);
     };
-    fc.assert(fc.property(fc.constantFrom(...kinds), fc.jsonValue(), isRight), RUNS);
+    await fc.assert(fc.property(fc.constantFrom(...kinds), fc.jsonValue(), isRight), RUNS);
   });
 });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Tabring } from '../../../src/index.ts';
 import { queue, type Message } from '../../../src/services/queues/index.ts';
 import { Occurrences } from '../../../src/services/queues/repeating/cron.ts';
@@ -139,7 +139,7 @@ describe('the occurrences of a job', () => {
     expect(timesFrom('2030-10-26')).to.deep.equal(autumn);
   });
 
-  it('are never early and never repeated, however the time jumps', () => {
+  it('are never early and never repeated, however the time jumps', async () => {
     const steps = fc.array(fc.integer({ min: -1_000_000, max: 1_500_000 }), { maxLength: 12 });
     const property = fc.property(steps, fc.nat(3), (stepsMs, catchUp) => {
       let [job, nowMs] = [{ ...newJob('*/2 * * * *', 'UTC', epochMs), catchUp }, epochMs];
@@ -152,6 +152,6 @@ describe('the occurrences of a job', () => {
       }
       expect(new Set(sent).size).to.equal(sent.length);
     });
-    fc.assert(property, { seed: 1, numRuns: 60 });
+    await fc.assert(property, { seed: 1, numRuns: 60 });
   });
 });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encode, isValue } from '../../../src/core/kernel/codec.ts';
 import { sizeOf } from '../../../src/kit/value-size.ts';
 import { laneOf, parseSegmentKey, segmentKey } from '../../../src/services/queues/rows.ts';
@@ -10,7 +10,7 @@ import { range } from './world.ts';
 const RUNS = { seed: 1, numRuns: 300 };
 
 describe('the values and rows of queues', () => {
-  it('accept exactly the bodies that the ring accepts, and know their size', () => {
+  it('accept exactly the bodies that the ring accepts, and know their size', async () => {
     const options = { withDate: true, withMap: true, withTypedArray: true, withBigInt: true };
     const bodies = fc.anything({ ...options, maxDepth: 2 });
     const numbers = fc.integer({ min: -70_000, max: 70_000 });
@@ -20,15 +20,15 @@ describe('the values and rows of queues', () => {
       expect(encode(copyBody(body))).to.deep.equal(encode(body));
       expect(sizeOf(body)).to.equal(encode(body).length - 1);
     };
-    fc.assert(fc.property(fc.oneof(bodies, numbers, texts), check), RUNS);
+    await fc.assert(fc.property(fc.oneof(bodies, numbers, texts), check), RUNS);
   });
 
-  it('parse the sort keys of segments, and no others', () => {
+  it('parse the sort keys of segments, and no others', async () => {
     const name = fc.record({ session: fc.stringMatching(/^\w{1,30}$/), number: fc.nat() });
     const roundTrip = (one: { session: string; number: number }) =>
       void expect(parseSegmentKey(segmentKey(one))).to.deep.equal({ ...one });
-    fc.assert(fc.property(name, roundTrip), RUNS);
-    fc.assert(
+    await fc.assert(fc.property(name, roundTrip), RUNS);
+    await fc.assert(
       fc.property(fc.string(), text => parseSegmentKey(`s/${text}`) === null),
       RUNS,
     );
@@ -43,12 +43,15 @@ describe('the values and rows of queues', () => {
     }
   });
 
-  it('sort due times', () => {
+  it('sort due times', async () => {
     const check = (numbers: number[]): void => {
       const heap = new Heap<number>((a, b) => a - b);
       for (const number of numbers) heap.push(number);
       expect(numbers.map(() => heap.shift())).to.deep.equal([...numbers].sort((a, b) => a - b));
     };
-    fc.assert(fc.property(fc.array(fc.integer(), { maxLength: 50, size: 'max' }), check), RUNS);
+    await fc.assert(
+      fc.property(fc.array(fc.integer(), { maxLength: 50, size: 'max' }), check),
+      RUNS,
+    );
   });
 });

@@ -87,7 +87,7 @@ describe('a sealed view', () => {
 
   it('opens as what was sealed, and not after any damage (seed 130)', () =>
     fc.assert(
-      fc.asyncProperty(bodies, damages, async (body, change) => {
+      fc.property(bodies, damages, async (body, change) => {
         const sealed = await sealView(access, keys, HEADER, encodeBody(body));
         expect(await open(sealed)).to.eql({ ...HEADER, ...body });
         expect(await open(damage(sealed, change))).to.equal(null);
@@ -97,7 +97,7 @@ describe('a sealed view', () => {
 
   it('has a valid body or none, even if a member has signed damaged bytes (seed 130)', () =>
     fc.assert(
-      fc.asyncProperty(bodies, damages, fc.boolean(), async (body, change, isPackedFirst) => {
+      fc.property(bodies, damages, fc.boolean(), async (body, change, isPackedFirst) => {
         const plain = encodeBody(body);
         const packed = isPackedFirst
           ? damage(zlibSync(plain), change)
@@ -112,7 +112,7 @@ describe('a sealed view', () => {
 
   it('is never made of arbitrary bytes (seed 130)', () =>
     fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 300, size: 'max' }), async bytes => {
+      fc.property(fc.uint8Array({ maxLength: 300, size: 'max' }), async bytes => {
         expect(await open(bytes)).to.equal(null);
         expect(parseBody(bytes)).to.equal(null);
       }),

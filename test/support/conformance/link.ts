@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   MEDIA_BYTES_MAX,
   MESSAGE_BYTES_MAX,
@@ -166,7 +166,7 @@ export function runLinkConformance(name: string, makePair: () => Promise<LinkPai
         let sentCount = 0;
         let garbageCount = 0;
         const bytes = fc.uint8Array({ minLength: 0, maxLength: 300 });
-        const property = fc.asyncProperty(fc.array(bytes, { maxLength: 8 }), async garbage => {
+        const property = fc.property(fc.array(bytes, { maxLength: 8 }), async garbage => {
           for (const frame of garbage) pair.sendRaw(frame.slice().buffer);
           garbageCount += garbage.length;
           a.send(filled(20_000, ++sentCount));

@@ -68,7 +68,7 @@ const BLANK_PAGES: Plugin = {
  */
 export function builtCommand(source: string): Promise<string> {
   return builtOnce(source, async () => {
-    const config = { ssr: { noExternal: true }, build: { ssr: source, target: 'node20' } } as const;
+    const config = { ssr: { noExternal: true }, build: { ssr: source, target: 'node26' } } as const;
     return join(await buildForTests(config), `${basename(source, '.ts')}.js`);
   });
 }

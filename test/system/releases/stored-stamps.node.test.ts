@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { WebSocket } from 'ws';
 import { startSignalingProcess } from '../../../scripts/signaling-process.ts';
 import { closedNetwork } from '../../../src/runtime/closed-network.ts';
 import { readLog } from '../../../src/runtime/vault/log/read-log.ts';
@@ -9,9 +8,6 @@ import { connectorOf } from '../../../src/runtime/vault/page-socket.ts';
 import { LogLab } from '../../runtime/vault/log-lab.ts';
 import { builtSignaling, temporaryFolder } from '../../support/runner/built.ts';
 import { restoreFolder, secretOf } from './stored.ts';
-
-// The connector is a page's, and Node 20 has no WebSocket of its own.
-Object.assign(globalThis, { WebSocket });
 
 it('reads the stamps in the blocks of release 944252e0', async t => {
   const folder = temporaryFolder();

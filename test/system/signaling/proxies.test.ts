@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdtempSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { WebSocket } from 'ws';
 import { helloOf, recordOf, VaultClient } from '../../../scripts/lab/vault-client.ts';
 import { addressHeaderOf, addressOf } from '../../../signaling/addresses.ts';
@@ -37,7 +37,7 @@ async function start(t: TestContext, options: Partial<SignalingOptions>) {
 }
 
 describe('one address', () => {
-  it('is the last forwarded one, and without trust only a public one of its own', () => {
+  it('is the last forwarded one, and without trust only a public one of its own', async () => {
     const of = (remoteAddress: string, headers: Record<string, string>, isTrusted: boolean) =>
       addressOf(
         { headers, socket: { remoteAddress } },
@@ -52,11 +52,11 @@ describe('one address', () => {
     }
     assert.equal(of(BOB, from(ANN), false), null);
     const texts = fc.oneof(fc.string(), fc.ipV4(), fc.ipV6());
-    fc.assert(
+    await fc.assert(
       fc.property(texts, text => (of(text, from(text), true) ?? '').length <= 15),
       SEED,
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.ipV6().filter(text => /^[23][\da-f]{3}:/.test(text)),
         text => of('::1', from(text), true) !== null,
@@ -221,10 +221,10 @@ describe('a URL that a proxy has rewritten', () => {
     assert.equal((await fetch(`${server.url}//peerjs/id/`)).status, 200);
   });
 
-  it('has one form', () => {
+  it('has one form', async () => {
     assert.equal(parseUrl('http://example.org:80/a%2Db//c/?d').path, '/a-b/c');
     const urls = fc.string({ unit: fc.constantFrom(...'/ . % 2 e F ? # a http://'.split(' ')) });
-    fc.assert(
+    await fc.assert(
       fc.property(urls, url => /^(\/[^/?#]+)*$/.test(parseUrl(url).path)),
       SEED,
     );

@@ -7,7 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { brotliCompressSync, brotliDecompressSync, gunzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PackedFiles } from '../../../signaling/packed-files.ts';
 import { startSignaling, type SignalingServer } from '../../../signaling/server.ts';
 import { openSite } from '../../../signaling/site.ts';
@@ -176,7 +176,7 @@ describe('--site', () => {
     const known = ['.env', '.git/config', 'vaults/log', 'to-vaults/log', 'up/outside', ...links];
     known.push('.well-known/.env', '.well-known/../.env');
     await fc.assert(
-      fc.asyncProperty(parts, async path => {
+      fc.property(parts, async path => {
         assert.doesNotMatch((await get(`/${path.join('/')}`)).text, /private/);
       }),
       { seed: 1, numRuns: 100, examples: known.map(path => [[path]]) },

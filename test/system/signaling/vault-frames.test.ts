@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it, mock } from 'node:test';
 import { Decoder } from '@msgpack/msgpack';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as v from 'valibot';
 import {
   MESSAGE_VALUE_COUNT_MAX,
@@ -87,11 +87,11 @@ const serverFrame = fc.oneof(
   }),
 );
 
-function check<Input>(
+async function check<Input>(
   inputs: fc.Arbitrary<Input>,
   test: (input: Input, place: number) => void,
-): void {
-  fc.assert(fc.property(inputs, fc.nat(), test), RUNS);
+): Promise<void> {
+  await fc.assert(fc.property(inputs, fc.nat(), test), RUNS);
 }
 
 function flipped<Bytes extends Uint8Array>(bytes: Bytes, bit: number): Bytes {
@@ -104,12 +104,12 @@ for (const [parse, frames] of [
   [parseServerFrame, serverFrame],
 ] as const) {
   describe(parse.name, () => {
-    it('returns what was encoded, without unknown fields', () => {
-      check(frames, frame => assert.deepEqual(parse(encode({ ...frame, later: 1 })), frame));
+    it('returns what was encoded, without unknown fields', async () => {
+      await check(frames, frame => assert.deepEqual(parse(encode({ ...frame, later: 1 })), frame));
     });
 
-    it('returns null for a frame that is cut, or has a missing or invalid field', () => {
-      check(frames, (frame, place) => {
+    it('returns null for a frame that is cut, or has a missing or invalid field', async () => {
+      await check(frames, (frame, place) => {
         const bytes = encode(frame);
         assert.equal(parse(bytes.subarray(0, place % bytes.length)), null);
         for (const key of Object.keys(frame)) {
@@ -122,8 +122,8 @@ for (const [parse, frames] of [
       });
     });
 
-    it('returns null or a valid frame for any bytes', () => {
-      check(
+    it('returns null or a valid frame for any bytes', async () => {
+      await check(
         fc.oneof(
           record,
           frames.map(frame => encode(frame)),
@@ -193,23 +193,23 @@ describe('the work for a malformed frame', () => {
       }));
     });
 
-  it("is a fixed number of values and issues on a vault's websocket", () => {
+  it("is a fixed number of values and issues on a vault's websocket", async () => {
     const property = fc.property(malformed(tabFrame), frame => {
       const bytes = encode(frame);
       const { valueCount, issueCount } = workOf(() => parseTabFrame(bytes));
       assert.ok(valueCount <= REQUEST_VALUE_COUNT_MAX, `${valueCount} values`);
       assert.ok(issueCount <= 21, `${issueCount} issues`);
     });
-    fc.assert(property, FEWER_RUNS);
+    await fc.assert(property, FEWER_RUNS);
   });
 
-  it('is a fixed number of issues in an answer of the server', () => {
+  it('is a fixed number of issues in an answer of the server', async () => {
     const property = fc.property(malformed(serverFrame), frame => {
       const bytes = encode(frame);
       const { issueCount } = workOf(() => parseServerFrame(bytes));
       assert.ok(issueCount >= 1 && issueCount <= 3, `${issueCount} issues`);
     });
-    fc.assert(property, FEWER_RUNS);
+    await fc.assert(property, FEWER_RUNS);
   });
 
   const key = 'ab'.repeat(32);
@@ -238,7 +238,7 @@ describe('the work for a malformed frame', () => {
   ];
 
   for (const { route, parse, frame, valueCountMax, typeCount } of texts) {
-    it(`is a fixed number of values and issues on ${route}`, () => {
+    it(`is a fixed number of values and issues on ${route}`, async () => {
       // Quotes and escapes in a text must not hide the values behind it.
       const decoy = fc.string({ unit: fc.constantFrom('"', '\\', '[', ',') });
       const property = fc.property(decoy, malformed(fc.constant(frame)), (first, rest) => {
@@ -247,21 +247,21 @@ describe('the work for a malformed frame', () => {
         assert.ok(valueCount <= valueCountMax, `${valueCount} values`);
         assert.ok(issueCount <= typeCount, `${issueCount} issues`);
       });
-      fc.assert(property, FEWER_RUNS);
+      await fc.assert(property, FEWER_RUNS);
     });
   }
 
-  it('is a fixed number of issues at the rendezvous', () => {
+  it('is a fixed number of issues at the rendezvous', async () => {
     const request = { action: 'register', network: 'net', id: 'a', token: 't', failed: [] };
     const property = fc.property(malformed(fc.constant(request)), frame => {
       const json = JSON.stringify(frame);
       const { issueCount } = workOf(() => assert.throws(() => parseRequest(json)));
       assert.ok(issueCount >= 1 && issueCount <= 5, `${issueCount} issues`);
     });
-    fc.assert(property, FEWER_RUNS);
+    await fc.assert(property, FEWER_RUNS);
   });
 
-  it('is bounded by an exact count of the values in MessagePack', () => {
+  it('is bounded by an exact count of the values in MessagePack', async () => {
     const long = fc
       .constantFrom(31, 32, 256, 70_000)
       .chain(length =>
@@ -279,7 +279,7 @@ describe('the work for a malformed frame', () => {
       assert.notEqual(verdictAt(countOf(value, 1)), 'malformed');
       assert.equal(verdictAt(countOf(value, 1) - 1), 'malformed');
     });
-    fc.assert(property, FEWER_RUNS);
+    await fc.assert(property, FEWER_RUNS);
   });
 
   it('leaves room for the largest frames of a tab', () => {
@@ -301,8 +301,8 @@ describe('parseRecords', () => {
   const FIRST = 2 ** 32 - 2;
   const framed = (log: Buffer[]): Buffer[] => log.map((bytes, i) => frameRecord(bytes, FIRST + i));
 
-  it('returns exactly the whole records of any prefix', () => {
-    check(logs, (log, place) => {
+  it('returns exactly the whole records of any prefix', async () => {
+    await check(logs, (log, place) => {
       const parts = framed(log);
       const bytes = Buffer.concat(parts);
       const length = place % (bytes.length + 1);
@@ -311,8 +311,8 @@ describe('parseRecords', () => {
     });
   });
 
-  it('detects any flipped bit', () => {
-    check(logs, (log, bit) => {
+  it('detects any flipped bit', async () => {
+    await check(logs, (log, bit) => {
       assert.throws(
         () => parseRecords(flipped(Buffer.concat(framed(log)), bit), FIRST),
         /wrong checksum/,
@@ -320,8 +320,8 @@ describe('parseRecords', () => {
     });
   });
 
-  it('detects any record that has moved', () => {
-    check(logs, (log, place) => {
+  it('detects any record that has moved', async () => {
+    await check(logs, (log, place) => {
       const parts = framed(log);
       parts.push(...parts.splice(place % (parts.length - 1), 1));
       assert.throws(() => parseRecords(Buffer.concat(parts), FIRST), /out of order/);

@@ -37,6 +37,7 @@ export function compare(a: Datum, b: Datum): number {
   if (a === null || b === null) return Number(b === null) - Number(a === null);
   if (typeof a === 'string') return typeof b === 'string' ? compareKeys(a, b) : 1;
   if (typeof b === 'string') return -1;
+  // oxlint-disable-next-line typescript/restrict-comparison-operands -- Only numbers are left.
   return a < b ? -1 : a > b ? 1 : 0;
 }
 

@@ -78,7 +78,7 @@ export class SealedFile {
     iv: Bytes,
     data: Bytes,
   ): Promise<Bytes> {
-    const raw = hexToBytes(this.#row.key) as Bytes;
+    const raw = hexToBytes(this.#row.key);
     this.#key ??= crypto.subtle.importKey('raw', raw, 'AES-GCM', false, ['encrypt', 'decrypt']);
     const additionalData = new TextEncoder().encode(`${this.#id}/${index}`);
     const algorithm = { name: 'AES-GCM', iv, additionalData };

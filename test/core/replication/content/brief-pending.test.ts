@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encode } from '../../../../src/core/kernel/codec.ts';
 import { hasOf, restore, shorten } from '../../../../src/core/replication/content/brief-pending.ts';
 import type { Pending } from '../../../../src/core/replication/locks/plan.ts';
@@ -43,7 +43,7 @@ describe('the pending transactions of a copy', () => {
     expect(restore(never, []), 'an answer to another question').to.equal(null);
   });
 
-  it('are restored unchanged after shortening, for any set that the requester already has', () => {
+  it('are restored unchanged after shortening, for any set that the requester already has', async () => {
     const [model] = voted().keeper('A').parts.locks.pendingIn(0) as [Pending];
     const outcome = { isCommitted: false, items: [{ key: 'k', version: null }] };
     const short = { ...model.plan, items: model.plan.items.slice(0, 1) };
@@ -60,6 +60,6 @@ describe('the pending transactions of a copy', () => {
       const restored = restore(shorten(all, hasOf(had)), had);
       expect(restored?.toSorted((a, b) => a.slot - b.slot)).to.eql(all);
     });
-    fc.assert(property, { seed: 1, numRuns: 50 });
+    await fc.assert(property, { seed: 1, numRuns: 50 });
   });
 });

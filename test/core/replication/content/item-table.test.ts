@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PeerId } from '../../../../src/core/kernel/machine.ts';
 import { itemBytes } from '../../../../src/core/replication/content/item-bytes.ts';
 import { ItemTable, parseItem } from '../../../../src/core/replication/content/item-table.ts';
@@ -36,9 +36,9 @@ function tableOf(items: readonly Item[]): ItemTable {
 }
 
 describe('versions', () => {
-  it('are totally ordered', () => {
+  it('are totally ordered', async () => {
     const nullable = fc.option(version);
-    fc.assert(
+    await fc.assert(
       fc.property(nullable, nullable, nullable, (x, y, z) => {
         expect(Math.sign(compareVersions(x, y)) + Math.sign(compareVersions(y, x))).to.equal(0);
         const isSame = JSON.stringify(x) === JSON.stringify(y);
@@ -53,8 +53,8 @@ describe('versions', () => {
 });
 
 describe('ItemTable', () => {
-  it('keeps the newest version of each key, with the same digest for any order of puts', () => {
-    fc.assert(
+  it('keeps the newest version of each key, with the same digest for any order of puts', async () => {
+    await fc.assert(
       fc.property(fc.array(item), fc.nat(), (items, turn) => {
         const at = items.length === 0 ? 0 : turn % items.length;
         const [one, two] = [
@@ -87,8 +87,8 @@ describe('ItemTable', () => {
     expect(digestOf(tableOf([]))).to.not.equal(base);
   });
 
-  it('tracks the items, the count and the old deletions of each slot', () => {
-    fc.assert(
+  it('tracks the items, the count and the old deletions of each slot', async () => {
+    await fc.assert(
       fc.property(fc.array(item), items => {
         const table = new ItemTable(placement);
         items.forEach((one, i) => table.put(one, i));
@@ -108,8 +108,8 @@ describe('ItemTable', () => {
     );
   });
 
-  it('subtracts the bytes of removed items', () => {
-    fc.assert(
+  it('subtracts the bytes of removed items', async () => {
+    await fc.assert(
       fc.property(fc.array(item), items => {
         const table = tableOf(items);
         for (const { key } of items) table.remove(key);

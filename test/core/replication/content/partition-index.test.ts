@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PeerId } from '../../../../src/core/kernel/machine.ts';
 import { ItemTable } from '../../../../src/core/replication/content/item-table.ts';
 import {
@@ -34,8 +34,8 @@ describe('a partition in the table of items', () => {
     fc.record({ type: fc.constant('read' as const), from: element, to: element }),
   );
 
-  it('keeps its ranges sorted and its size right under random puts and removals', () => {
-    fc.assert(
+  it('keeps its ranges sorted and its size right under random puts and removals', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), steps => {
         const table = new ItemTable(new Placement({ degree: 4, slotCount: 8 }));
         const expected = new Map<string, Item>();

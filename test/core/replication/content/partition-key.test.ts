@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { utf8Length } from '../../../../src/core/kernel/bytes.ts';
 import { KEY_BYTES_MAX } from '../../../../src/core/kernel/schema.ts';
 import { isItemOf, partitionOf } from '../../../../src/core/replication/content/partition-key.ts';
@@ -48,8 +48,8 @@ function compareBytes(a: string, b: string): number {
 }
 
 describe('sort keys', () => {
-  it('are ordered by their UTF-8 bytes, and decode unchanged', () => {
-    fc.assert(
+  it('are ordered by their UTF-8 bytes, and decode unchanged', async () => {
+    await fc.assert(
       fc.property(text, text, (a, b) => {
         const order = Math.sign(compareBytes(a, b));
         expect(Math.sign(compareTexts(a, b))).to.equal(order);
@@ -61,8 +61,8 @@ describe('sort keys', () => {
     );
   });
 
-  it('have tight upper bounds for a single key and for a prefix', () => {
-    fc.assert(
+  it('have tight upper bounds for a single key and for a prefix', async () => {
+    await fc.assert(
       fc.property(text, text, (prefix, other) => {
         expect(compareTexts(next(prefix), prefix)).to.be.above(0);
         if (compareTexts(other, prefix) > 0) {

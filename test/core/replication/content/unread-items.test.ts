@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PeerId } from '../../../../src/core/kernel/machine.ts';
 import { tableOf, type ItemTable } from '../../../../src/core/replication/content/item-table.ts';
 import { PARTITION_PREFIX } from '../../../../src/core/replication/content/partition-key.ts';
@@ -39,7 +39,7 @@ const USES: Record<string, (table: ItemTable, item: Item, slot: number) => unkno
 };
 
 describe('an item table with unread items', () => {
-  it('behaves like a fully decoded table', () => {
+  it('behaves like a fully decoded table', async () => {
     const anyItem = fc
       .tuple(fc.constantFrom(...KEYS), fc.integer({ min: 1, max: 3 }), fc.boolean())
       .map(fields => itemOf(...fields));
@@ -54,7 +54,7 @@ describe('an item table with unread items', () => {
         expect(use(lazy, item, slot), name).to.deep.equal(use(whole, item, slot));
       }
     });
-    fc.assert(property, { seed: 1, numRuns: 1_000 });
+    await fc.assert(property, { seed: 1, numRuns: 1_000 });
   });
 
   it('throws for the slot of an unreadable record, and serves the other slots', () => {

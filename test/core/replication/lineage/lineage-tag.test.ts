@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PeerId } from '../../../../src/core/kernel/machine.ts';
 import * as v from 'valibot';
 import { isTagOf, overKey, tagOf } from '../../../../src/core/replication/lineage/lineage-tag.ts';
@@ -18,8 +18,8 @@ const versions: fc.Arbitrary<Version> = fc.record({
 });
 
 describe("the tag that a merge key by key stores as a version's writer", () => {
-  it('is a valid writer, is deterministic, and identifies the sending lineage', () => {
-    fc.assert(
+  it('is a valid writer, is deterministic, and identifies the sending lineage', async () => {
+    await fc.assert(
       fc.property(lineages, lineages, versions, versions, (from, other, mine, theirs) => {
         const tag = { ...theirs, writer: tagOf(from, mine) };
         expect(v.is(version, tag)).to.equal(true);
@@ -31,8 +31,8 @@ describe("the tag that a merge key by key stores as a version's writer", () => {
     );
   });
 
-  it('differs for different versions', () => {
-    fc.assert(
+  it('differs for different versions', async () => {
+    await fc.assert(
       fc.property(lineages, versions, versions, (from, mine, other) => {
         const isSame = compareVersions(mine, other) === 0;
         expect(tagOf(from, mine) === tagOf(from, other)).to.equal(isSame);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   idOf,
   inOpenClosed,
@@ -24,8 +24,8 @@ function edges(of: Placement): Id[] {
 }
 
 describe('Placement', () => {
-  it('cuts the circle into cells, so that each point belongs to exactly one', () => {
-    fc.assert(
+  it('cuts the circle into cells, so that each point belongs to exactly one', async () => {
+    await fc.assert(
       fc.property(placement, anyId, (own, id) => {
         const cells = Array.from({ length: own.cellCount }, (_, cell) => cell);
         const holders = cells.filter(cell => {
@@ -37,8 +37,8 @@ describe('Placement', () => {
     );
   });
 
-  it('finds the same cells for a range as a check of each cell does', () => {
-    fc.assert(
+  it('finds the same cells for a range as a check of each cell does', async () => {
+    await fc.assert(
       fc.property(placement, fc.nat(), fc.nat(), anyId, fc.boolean(), (own, i, j, id, isEdge) => {
         const points = edges(own);
         const from = points[i % points.length] as Id;
@@ -56,8 +56,8 @@ describe('Placement', () => {
     );
   });
 
-  it('compresses a set of cells into maximal runs of exactly those cells', () => {
-    fc.assert(
+  it('compresses a set of cells into maximal runs of exactly those cells', async () => {
+    await fc.assert(
       fc.property(placement, fc.array(fc.nat()), (own, picks) => {
         const cells = [...new Set(picks.map(pick => pick % own.cellCount))];
         const runs = own.runs(cells);

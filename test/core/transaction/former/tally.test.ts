@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PeerId } from '../../../../src/core/kernel/machine.ts';
 import type { Outcome, Plan } from '../../../../src/core/replication/locks/plan.ts';
 import { VoteTally } from '../../../../src/core/transaction/former/tally.ts';
@@ -49,7 +49,7 @@ describe('VoteTally of an earlier release', () => {
     expect(tally.outcome?.isCommitted).to.equal(true);
   });
 
-  it('decides the same outcome as any leader that hears from a majority of managers', () => {
+  it('decides the same outcome as any leader that hears from a majority of managers', async () => {
     const degree = fc.constantFrom(3, 4, 5);
     const vote = fc.constantFrom(null, 4, 4, 4, 5);
     const arbitrary = degree.chain(count =>
@@ -64,7 +64,7 @@ describe('VoteTally of an earlier release', () => {
       }),
     );
     let decidedCount = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(arbitrary, ({ cast, accepted, op }) => {
         const peers = 'ABCDE'.split('').slice(0, cast.length) as PeerId[];
         const own = formerPlanOf([viewOf(3, peers.join(' '))], [{ key: 'k', op, base: 4 }]);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ChunkJoiner, chunksOf } from '../../../../src/services/access/channels/chunks.ts';
 import { checkClientsUrl } from '../../../../src/services/access/channels/clients-url.ts';
 import { localChannels } from '../../../../src/services/access/channels/local.ts';
@@ -36,7 +36,7 @@ describe('a local channel', () => {
 });
 
 describe('the chunks of a WebRTC channel', () => {
-  it('join into the frames that were cut', () => {
+  it('join into the frames that were cut', async () => {
     const size = fc.oneof(fc.nat(20), fc.integer({ min: 65_520, max: 65_540 }), fc.nat(200_000));
     const joins = (sizes: number[]): void => {
       const [joiner, frames] = [new ChunkJoiner(), sizes.map(patterned)];
@@ -46,10 +46,13 @@ describe('the chunks of a WebRTC channel', () => {
         sizes.map(() => 0),
       );
     };
-    fc.assert(fc.property(fc.array(size, { maxLength: 3 }), joins), { ...SEEDED, numRuns: 50 });
+    await fc.assert(fc.property(fc.array(size, { maxLength: 3 }), joins), {
+      ...SEEDED,
+      numRuns: 50,
+    });
   });
 
-  it('never give a frame above the limit, whatever arrives', () => {
+  it('never give a frame above the limit, whatever arrives', async () => {
     const header = fc.nat(24).map(length => [0, 0, 0, length]);
     const chunk = fc
       .tuple(fc.oneof(header, fc.constant([])), fc.uint8Array({ maxLength: 20 }))
@@ -60,7 +63,7 @@ describe('the chunks of a WebRTC channel', () => {
         .map(c => joiner.take(c, 16))
         .every(f => typeof f === 'string' || f.length <= 16);
     };
-    fc.assert(fc.property(fc.array(chunk), isBounded), SEEDED);
+    await fc.assert(fc.property(fc.array(chunk), isBounded), SEEDED);
   });
 
   it('refuse an oversized frame by its first chunk', () => {
@@ -81,7 +84,7 @@ describe('a message of the signaling server', () => {
     }
   });
 
-  it('is null for any other payload or text', () => {
+  it('is null for any other payload or text', async () => {
     const type = fc.constantFrom('OFFER', 'ANSWER', 'CANDIDATE', 'constructor');
     const message = fc.record({ type, src: fc.string(), payload: fc.jsonValue() });
     const data = fc.oneof(
@@ -89,7 +92,7 @@ describe('a message of the signaling server', () => {
       fc.json(),
       fc.anything(),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(data, given => parseServerMessage(given) === null),
       SEEDED,
     );

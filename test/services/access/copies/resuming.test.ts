@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Entries } from '../../../../src/services/access/client/entries.ts';
 import { itemsSince, keyEdit } from '../../../../src/services/access/gateway/differences.ts';
 import { allow } from '../../../../src/services/access/gateway/index.ts';
@@ -26,7 +26,7 @@ describe('the differences of rows', () => {
     .dictionary(fc.stringMatching(/^[a-f]{1,2}$/), fc.nat(2))
     .map(all => new Map(Object.entries(all).map(([id, n]) => [id, { id, n }])));
 
-  it('turn any rows into any others, also after an update that broke off', () => {
+  it('turn any rows into any others, also after an update that broke off', async () => {
     const property = fc.property(rows, rows, rows, fc.nat(40), (own, first, second, count) => {
       const entries = new Entries(own);
       entries.apply(itemsSince(entries.digests(), first).slice(0, count));
@@ -34,17 +34,17 @@ describe('the differences of rows', () => {
       expect(new Map(entries)).to.deep.equal(second);
       expect(itemsSince(entries.digests(), second)).to.deep.equal([]);
     });
-    fc.assert(property, SEEDED);
+    await fc.assert(property, SEEDED);
   });
 
-  it('describe any order by any other', () => {
+  it('describe any order by any other', async () => {
     const keys = fc.uniqueArray(fc.constantFrom(...'abcdefgh'.split('')));
     const property = fc.property(keys, keys, (before, after) => {
       const edit = keyEdit(before, after);
       const made = edit.flatMap(key => (typeof key === 'string' ? key : before.slice(...key)));
       expect(made).to.deep.equal(after);
     });
-    fc.assert(property, SEEDED);
+    await fc.assert(property, SEEDED);
   });
 });
 

@@ -10,7 +10,7 @@ const read = (text: string, separator = ','): (readonly string[])[] =>
   Array.from(readCsv(text, separator), ({ cells }) => cells);
 
 describe('a table in CSV', () => {
-  it('gives back what was written, with any separator and line end', () => {
+  it('gives back what was written, with any separator and line end', async () => {
     const cell = fc.oneof(
       fc.string({
         unit: fc.constantFrom(
@@ -35,7 +35,7 @@ describe('a table in CSV', () => {
       minLength: 1,
       maxLength: 4,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         table,
         fc.constantFrom(',', ';', '\t', '|'),
@@ -69,12 +69,12 @@ describe('a table in CSV', () => {
     expect(() => read('a\n"b" c')).to.throw('line 2');
   });
 
-  it('has no formula for a spreadsheet that splits at another separator, and so ignores the quotes', () => {
+  it('has no formula for a spreadsheet that splits at another separator, and so ignores the quotes', async () => {
     const text = fc.string({
       unit: fc.constantFrom('"', ',', ';', '\t', '\n', ' ', 'a', '=', '@'),
     });
     const separator = fc.constantFrom(',', ';', '\t');
-    fc.assert(
+    await fc.assert(
       fc.property(text, separator, separator, (name, own, other) => {
         fc.pre(own !== other);
         const line = ['m1', writeCell(name, own), 'last'].join(own);

@@ -203,7 +203,7 @@ describe('an exported file', () => {
       });
       const rows = fc.uniqueArray(row, { selector: ({ id }) => id, minLength: 1, maxLength: 5 });
       await fc.assert(
-        fc.asyncProperty(rows, async given => {
+        fc.property(rows, async given => {
           const [from, to] = [1, 2].map(() => collection(new MemoryStore(), 'any', { row: ANY }));
           await from!.insertAll(given.map(each => ({ ...each, n: each.n || 0 })));
           await importFile(to!, await exportFile(from!, options));

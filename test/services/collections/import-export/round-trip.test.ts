@@ -112,7 +112,7 @@ describe('importing an export', () => {
   for (const [name, validatorOf] of Object.entries(VALIDATORS)) {
     it(`gives the same rows with ${name} (seed 32)`, async () => {
       let markedCount = 0;
-      const property = fc.asyncProperty(scenario, format, async ({ schemas, rows }, options) => {
+      const property = fc.property(scenario, format, async ({ schemas, rows }, options) => {
         const row = validatorOf(schemas);
         const [from, to] = [1, 2].map(() => collection(new MemoryStore(), 'rows', { row }));
         await from!.insertAll(rows);

@@ -2,7 +2,7 @@
  * Each program uses only some kinds of steps: a program with all of them would seldom repeat one.
  */
 
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
 import { MODES, ROOMS } from './program.ts';
 import type { Mode, Program, Row, Schema, Step, Style, Write } from './program.ts';
 import {
@@ -111,11 +111,11 @@ function callsOf({ schema, items, patches, queries }: ReturnType<typeof valuesOf
 function kindsOf(values: ReturnType<typeof valuesOf>) {
   const { schema, items, queries } = values;
   const { rows, rowWrites, claims, splits, group, swaps, reads, writes, others } = callsOf(values);
-  const one = (...steps: Arbitrary<object>[]) => fc.oneof(...steps).map(step => [step]);
-  const row = (...parts: Arbitrary<object | undefined>[]) =>
+  const one = (...steps: fc.Arbitrary<object>[]) => fc.oneof(...steps).map(step => [step]);
+  const row = (...parts: fc.Arbitrary<object | undefined>[]) =>
     fc.tuple(...parts).map(steps => steps.flat().filter(step => step !== undefined));
   const [replace, at] = [maybe(50, yes), maybe(50, pick(1, 2))];
-  const elsewhere = (step: Arbitrary<object>) => step.map(own => ({ ...own, tab: 0 }));
+  const elsewhere = (step: fc.Arbitrary<object>) => step.map(own => ({ ...own, tab: 0 }));
   const children = record({ id: itemIds, list: maybe(70, listIds), parent: maybe(50, itemIds) });
   const removal = typed('delete', { id: fc.oneof(itemIds, listIds) });
   const insertion = typed('insert', { row: items });
@@ -225,11 +225,11 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
       }),
     ),
   };
-  const action = (operation: Arbitrary<object>) =>
+  const action = (operation: fc.Arbitrary<object>) =>
     group({ type: constant('action'), operations: several(operation, 1, 1) });
-  const plain = (id: Arbitrary<unknown>, shape: Shape = {}) =>
+  const plain = (id: fc.Arbitrary<unknown>, shape: Shape = {}) =>
     record({ id, room: constant('hall'), note: notes, ...shape });
-  const editsOf = (id: Arbitrary<unknown>, field: string, isItem: boolean) => {
+  const editsOf = (id: fc.Arbitrary<unknown>, field: string, isItem: boolean) => {
     const own = isItem ? plain(id) : record({ id, note: notes });
     const edits = weighted(
       [2, typed('update', { row: record({ id, note: notes }) })],
@@ -370,13 +370,13 @@ function stepsOf(
   schema: Schema,
   { isIso, style }: Flavour,
   modes: readonly Mode[],
-): Arbitrary<Step[]> {
+): fc.Arbitrary<Step[]> {
   const { start, joins, dependents, narrowPages, basic, calls, events, features } = kindsOf(
     valuesOf(schema, isIso),
   );
   const tabs = weighted([1, constant(0)], [5, fc.integer({ min: 1, max: modes.length })]);
   const styles = maybe(50, constant(style));
-  const inOneTab = (sequence: Arbitrary<object[]>) =>
+  const inOneTab = (sequence: fc.Arbitrary<object[]>) =>
     fc.tuple(sequence, tabs, styles, maybe(50, itemIds)).map(([steps, tab, style, focus]) => {
       return focused(steps, focus).map(step => ({ tab, ...(style && { style }), ...step }) as Step);
     });
@@ -384,7 +384,7 @@ function stepsOf(
   const offlineTab = 1 + modes.findIndex(mode => mode.startsWith('offline'));
   const narrowed = narrowPages.map(steps => steps.map(step => ({ ...step, tab: offlineTab })));
   const depending = dependents.map(steps => steps.map(step => ({ tab: offlineTab, ...step })));
-  const some = (kinds: Readonly<Record<string, Arbitrary<object[]>>>, maxLength: number) =>
+  const some = (kinds: Readonly<Record<string, fc.Arbitrary<object[]>>>, maxLength: number) =>
     fc.subarray(Object.values(kinds), { minLength: 1, maxLength });
   return fc.tuple(some(calls, 3), maybe(65, some(events, 3))).chain(([own, rare = []]) => {
     const sequences = weighted(
@@ -451,7 +451,7 @@ function withHistory({ schema, steps, ...program }: Program): Program {
   return { ...program, schema: { ...schema, hasHistory: true }, steps: recorded };
 }
 
-export function generate(seed: number): Program {
+export async function generate(seed: number): Promise<Program> {
   const [hasGroups, hasFiles] = [seed % 9 === 2, seed % 8 === 3];
   const programs = fc.tuple(schemas, flavours, modeLists).chain(([plain, flavour, given]) => {
     const schema = {
@@ -463,7 +463,7 @@ export function generate(seed: number): Program {
     const modes = hasGroups || hasFiles ? given.with(0, client) : given;
     return stepsOf(schema, flavour, modes).map(steps => ({ schema, modes, steps }));
   });
-  const [program] = fc.sample(programs, { seed, numRuns: 1, unbiased: true });
+  const [program] = await fc.sample(fc.noBias(programs), { seed, numRuns: 1 });
   // Both make a program several times slower, so their share is fixed.
   const [hasReplicas, hasBallast] = [seed % 10 === 0, seed % 100 === 55];
   const whole = {

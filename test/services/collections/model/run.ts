@@ -44,7 +44,7 @@ export async function runModel(
   given: number | Program,
   { shrinks = true } = {},
 ): Promise<StormReport> {
-  const program = typeof given === 'number' ? generate(given) : given;
+  const program = typeof given === 'number' ? await generate(given) : given;
   const { difference: first, stepCount, ...report } = await runProgram(program);
   if (!first) return { ...report, violations: [] };
   if (!shrinks) return { ...report, violations: [`step ${stepCount}: ${first.message}`] };

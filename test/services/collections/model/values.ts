@@ -2,33 +2,33 @@
  * Generators of schemas, rows and queries. Values come from small sets, so that calls meet each other.
  */
 
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
 import { A_DATE, INFINITY, QUERY_FIELDS, UNDEFINED } from './program.ts';
 import type { Query, Row, Schema } from './program.ts';
 
-export type Shape = Readonly<Record<string, Arbitrary<unknown>>>;
+export type Shape = Readonly<Record<string, fc.Arbitrary<unknown>>>;
 
 const { constant, constantFrom: pick } = fc;
 export const yes = constant(true);
 
 /** The value in this percentage of cases; `record` leaves it out otherwise. */
-export function maybe<T>(percent: number, value: Arbitrary<T>): Arbitrary<T | undefined> {
+export function maybe<T>(percent: number, value: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> {
   return weighted<T | undefined>([percent, value], [100 - percent, constant(undefined)]);
 }
 
 export function weighted<T>(
-  ...choices: readonly (readonly [number, Arbitrary<T>])[]
-): Arbitrary<T> {
+  ...choices: readonly (readonly [number, fc.Arbitrary<T>])[]
+): fc.Arbitrary<T> {
   return fc.oneof(...choices.map(([weight, arbitrary]) => ({ weight, arbitrary })));
 }
 
-export function record<T = object>(shape: Shape): Arbitrary<T> {
+export function record<T = object>(shape: Shape): fc.Arbitrary<T> {
   return fc.record(shape).map(value => JSON.parse(JSON.stringify(value)) as T);
 }
 
 export const typed = (type: string, shape: Shape = {}) =>
   record({ type: constant(type), ...shape });
-export const several = <T>(value: Arbitrary<T>, minLength: number, maxLength: number) =>
+export const several = <T>(value: fc.Arbitrary<T>, minLength: number, maxLength: number) =>
   fc.array(value, { minLength, maxLength, size: 'max' });
 
 const rule = (shape: Shape) => maybe(60, record({ isLate: maybe(30, yes), ...shape }));
@@ -85,8 +85,8 @@ export function valuesOf(schema: Schema, isIso: boolean) {
     from: timeOf(hour, a),
     to: typeof length === 'number' ? timeOf(hour + length, b) : length,
   }));
-  const fields = (percent: number, blank: readonly unknown[]): Arbitrary<Row> => {
-    const field = (value: Arbitrary<unknown>, share = 1, none = blank) =>
+  const fields = (percent: number, blank: readonly unknown[]): fc.Arbitrary<Row> => {
+    const field = (value: fc.Arbitrary<unknown>, share = 1, none = blank) =>
       maybe(
         Math.round(percent * share),
         none.length > 0 ? weighted([5, value], [1, pick(...none)]) : value,
@@ -109,7 +109,7 @@ export function valuesOf(schema: Schema, isIso: boolean) {
       .tuple(own, maybe(1.5 * percent, intervals))
       .map(([row, span]) => ({ ...row, ...span }));
   };
-  const query = (by: string, values: Arbitrary<unknown>, shape: Shape = {}, prefix?: string) => {
+  const query = (by: string, values: fc.Arbitrary<unknown>, shape: Shape = {}, prefix?: string) => {
     const bounds = record({ from: maybe(60, values), to: maybe(40, values) });
     const range = prefix ? weighted<object>([3, bounds], [1, constant({ prefix })]) : bounds;
     const is = by === 'id' ? values : weighted([4, values], [1, constant(null)]);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Receipts } from '../../../../src/services/collections/local/offline/outbox/receipts.ts';
 import type { SavedAction } from '../../../../src/services/collections/local/offline/disk/records.ts';
 import type { Value } from '../../../../src/index.ts';
@@ -17,7 +17,7 @@ const receiptsOf = (receipt: Value | null): Receipts =>
   new Receipts({ entries: receipt === null ? [] : [['lineage', receipt]], next: null });
 
 describe('receipts', () => {
-  it('never call an action open that has run, nor committed one that has not, however many writers there were', () => {
+  it('never call an action open that has run, nor committed one that has not, however many writers there were', async () => {
     const step = fc.record({ writer: fc.nat(60), atMs: fc.nat(1_000) });
     let unknownCount = 0;
     const property = fc.property(fc.array(step, { minLength: 60, maxLength: 120 }), steps => {
@@ -37,14 +37,14 @@ describe('receipts', () => {
       const fresh = { ...INTENT, writer: 'new', number: 1, position: 1, atMs: 1_001 };
       expect(receiptsOf(receipt).verdictOf(fresh, 0)).to.equal('open');
     });
-    fc.assert(property, { seed: 1, numRuns: 5 });
+    await fc.assert(property, { seed: 1, numRuns: 5 });
     expect(unknownCount, 'no writer was evicted').to.be.above(0);
   });
 
-  it('refuse a damaged receipt', () => {
+  it('refuse a damaged receipt', async () => {
     const property = fc.property(fc.jsonValue(), value => {
       expect(() => receiptsOf([value as Value])).to.throw('damaged');
     });
-    fc.assert(property, { seed: 1, numRuns: 20 });
+    await fc.assert(property, { seed: 1, numRuns: 20 });
   });
 });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   MemoryDisk,
   MemoryVolume,
@@ -51,10 +51,10 @@ describe("the reserve of a browser's quota", () => {
     expect([1e9, 5e9, 50e9].map(capacityOf)).to.deep.equal([744e6, 4e9, 48e9]);
   });
 
-  it('is the same whether it is computed from the quota or from the usage', () => {
+  it('is the same whether it is computed from the quota or from the usage', async () => {
     const bytes = fc.double({ min: 0, max: 26, noNaN: true }).map(x => Math.round(Math.exp(x)));
     const isInverse = (usage: number): boolean =>
       capacityOf(quotaFor(usage)) >= usage - 0.01 && capacityOf(quotaFor(usage) - 1) < usage;
-    fc.assert(fc.property(bytes, isInverse), { seed: 1, numRuns: 500 });
+    await fc.assert(fc.property(bytes, isInverse), { seed: 1, numRuns: 500 });
   });
 });

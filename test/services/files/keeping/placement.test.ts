@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseDiskRow } from '../../../../src/services/files/keeping/disk-row.ts';
 import { parseRequest } from '../../../../src/services/files/keeping/messages.ts';
 import { rank } from '../../../../src/services/files/keeping/placement.ts';
@@ -51,14 +51,14 @@ describe('the rows and requests of keepers', () => {
   ] as const;
 
   for (const [parse, valid] of cases) {
-    it(`${parse.name} accepts its form, and no field of another type`, () => {
+    it(`${parse.name} accepts its form, and no field of another type`, async () => {
       expect(parse(valid)).to.eql(valid);
       const field = fc.constantFrom(...Object.entries(valid).filter(([, value]) => value !== null));
       const property = fc.property(field, fc.jsonValue(), ([name, good], value) => {
         const parsed = parse({ ...valid, [name]: value });
         return parsed === null || typeof value === typeof good;
       });
-      fc.assert(property, { seed: 1, numRuns: 200 });
+      await fc.assert(property, { seed: 1, numRuns: 200 });
     });
   }
 });

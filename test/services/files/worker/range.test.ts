@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseFilePath } from '../../../../src/services/files/worker/file-path.ts';
 import { parseRange } from '../../../../src/services/files/worker/range.ts';
 import { fileUrl, headersOf } from '../../../../src/services/files/worker/tab-side.ts';
@@ -8,7 +8,7 @@ const RUNS = { seed: 1, numRuns: 500 };
 const ID = 'ab'.repeat(32);
 
 describe('a Range header', () => {
-  it('selects the bytes that RFC 9110 says', () => {
+  it('selects the bytes that RFC 9110 says', async () => {
     const position = fc.option(fc.nat(24), { nil: undefined });
     const selects = (size: number, first?: number, last?: number): void => {
       const all = Array.from({ length: size }, (_, i) => i);
@@ -23,10 +23,10 @@ describe('a Range header', () => {
       const expected = { from: wanted[0], to: wanted.at(-1)! + 1 };
       expect(range).to.deep.equal(wanted.length === 0 ? 'unsatisfiable' : expected);
     };
-    fc.assert(fc.property(fc.nat(20), position, position, selects), RUNS);
+    await fc.assert(fc.property(fc.nat(20), position, position, selects), RUNS);
   });
 
-  it('never selects a byte outside the file, whatever it says', () => {
+  it('never selects a byte outside the file, whatever it says', async () => {
     const part = fc.constantFrom('-', ',', ' ', '0', '7', '9'.repeat(400), '1e3', '.', '+', '٣');
     const header = fc.array(part, { maxLength: 5 }).map(parts => `bytes=${parts.join('')}`);
     const staysInside = (text: string, size: number): boolean => {
@@ -35,7 +35,7 @@ describe('a Range header', () => {
       const { from, to } = range;
       return Number.isInteger(from) && Number.isInteger(to) && from >= 0 && from < to && to <= size;
     };
-    fc.assert(fc.property(fc.oneof(header, fc.string()), fc.nat(), staysInside), RUNS);
+    await fc.assert(fc.property(fc.oneof(header, fc.string()), fc.nat(), staysInside), RUNS);
   });
 
   it('is ignored if it has several ranges or another unit', () => {
@@ -46,7 +46,7 @@ describe('a Range header', () => {
 });
 
 describe('the URL of a file', () => {
-  it('carries any download name into one valid header', () => {
+  it('carries any download name into one valid header', async () => {
     const text = fc.string({ unit: 'binary' });
     const carries = (network: string, download: string): void => {
       const url = new URL(fileUrl({ network }, ID, { download }), 'http://localhost');
@@ -55,7 +55,7 @@ describe('the URL of a file', () => {
       const [, name] = /^attachment; filename\*=UTF-8''([\w%.!~-]*)$/.exec(header)!;
       expect(decodeURIComponent(name!)).to.equal(download);
     };
-    fc.assert(fc.property(text, fc.oneof(text, fc.string()), carries), RUNS);
+    await fc.assert(fc.property(text, fc.oneof(text, fc.string()), carries), RUNS);
   });
 
   it('refuses a type that is no media type', () => {

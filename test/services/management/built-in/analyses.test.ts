@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SPACE } from '../../../../src/index.ts';
 import { Chooser } from '../../../../src/services/management/built-in/caching/chooser.ts';
 import { clockThroughSleep } from '../../../../src/services/management/built-in/caching/clock.ts';
@@ -177,14 +177,14 @@ describe('reputation', () => {
     ]);
   });
 
-  it('gives one browser no power, however many tabs it has and whatever they say', () => {
+  it('gives one browser no power, however many tabs it has and whatever they say', async () => {
     const check = (honest: number, liars: number, count: number): void => {
       const all = tabs(honest + liars, i =>
         i < honest ? {} : { browser: 'liar', incidents: { 'tab 0': count } },
       );
       expect(reputation(all[0]!, all)).to.equal(0);
     };
-    fc.assert(fc.property(fc.integer({ min: 1, max: 8 }), fc.nat(20), fc.nat(), check), {
+    await fc.assert(fc.property(fc.integer({ min: 1, max: 8 }), fc.nat(20), fc.nat(), check), {
       seed: 1,
     });
   });

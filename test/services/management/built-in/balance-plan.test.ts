@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SPACE } from '../../../../src/index.ts';
 import {
   Circle,
@@ -57,7 +57,7 @@ describe('the balance planner', () => {
     expect(spread).to.be.closeTo(1, 0.01);
   });
 
-  it('reaches the goal from random positions, with fewer moves than tabs', () => {
+  it('reaches the goal from random positions, with fewer moves than tabs', async () => {
     const counts = fc.oneof(fc.integer({ min: 6, max: 12 }), fc.integer({ min: 17, max: 40 }));
     const check = (count: number, seed: number): void => {
       const random = new Random(seed);
@@ -66,10 +66,10 @@ describe('the balance planner', () => {
       expect(spread).to.be.at.most(1.5);
       expect(moves).to.be.below(count);
     };
-    fc.assert(fc.property(counts, fc.nat(), check), { seed: 1, numRuns: isLong ? 40 : 2 });
+    await fc.assert(fc.property(counts, fc.nat(), check), { seed: 1, numRuns: isLong ? 40 : 2 });
   });
 
-  it('ends when a few hot slots keep the goal out of reach', () => {
+  it('ends when a few hot slots keep the goal out of reach', async () => {
     const check = (count: number, hot: number[], seed: number): void => {
       const random = new Random(seed);
       const weights = EVEN.map((_, slot) =>
@@ -79,7 +79,7 @@ describe('the balance planner', () => {
       expect(moves).to.be.at.most(2 * count);
     };
     const slots = fc.array(fc.nat(SLOT_COUNT - 1), { minLength: 1, maxLength: 5 });
-    fc.assert(fc.property(fc.integer({ min: 5, max: 24 }), slots, fc.nat(), check), {
+    await fc.assert(fc.property(fc.integer({ min: 5, max: 24 }), slots, fc.nat(), check), {
       seed: 1,
       numRuns: isLong ? 40 : 2,
     });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { EncodedVideo } from '../../../../src/services/streams/frame.ts';
 import { PictureQueue } from '../../../../src/services/streams/playout/picture-queue.ts';
 
@@ -61,7 +61,7 @@ describe('PictureQueue', () => {
     expect(range(2, 20).flatMap(take)).to.deep.equal([20]);
   });
 
-  it('never releases a frame without its reference or out of order, whatever is lost or repeated', () => {
+  it('never releases a frame without its reference or out of order, whatever is lost or repeated', async () => {
     const step = fc.record({
       advance: fc.constantFrom(1, 1, 1, 1, 1, 2, 0, -1, 5),
       lag: fc.nat(9),
@@ -82,7 +82,9 @@ describe('PictureQueue', () => {
       }
       releasedCount += released.length;
     };
-    fc.assert(fc.property(fc.array(step, { minLength: 80, maxLength: 120 }), holds), { seed: 1 });
+    await fc.assert(fc.property(fc.array(step, { minLength: 80, maxLength: 120 }), holds), {
+      seed: 1,
+    });
     expect(releasedCount).to.be.above(1_000);
   });
 });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PlayoutBuffer } from '../../../../src/services/streams/playout/playout-buffer.ts';
 
 const STEP_MS = 20;
@@ -122,7 +122,7 @@ describe('PlayoutBuffer', () => {
     });
   }
 
-  it('stays within its bounds, and never leaves the newest frame late', () => {
+  it('stays within its bounds, and never leaves the newest frame late', async () => {
     const delays = fc.array(fc.nat(3_000), { minLength: 1, maxLength: 50 });
     const holds = (delaysMs: number[], bufferMsMin: number): void => {
       const each = new Line();
@@ -133,6 +133,6 @@ describe('PlayoutBuffer', () => {
         expect(each.buffer.positionAt(each.nowMs)).to.be.at.most(each.captureMs);
       }
     };
-    fc.assert(fc.property(delays, fc.integer({ min: 50, max: 2_000 }), holds), { seed: 1 });
+    await fc.assert(fc.property(delays, fc.integer({ min: 50, max: 2_000 }), holds), { seed: 1 });
   });
 });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Packet } from '../../../../src/services/streams/frame.ts';
 import { KEY_FRAMES, LevelLoop } from '../../../../src/services/streams/tree/level-loop.ts';
 import type { Piece } from '../../../../src/services/streams/tree/messages.ts';
@@ -34,7 +34,7 @@ function send(packet: Packet, lineKbps: number, trickle = new Trickle(), startMs
 }
 
 describe('a key frame in pieces', () => {
-  it('arrives whole, and travels on with the next packet only', () => {
+  it('arrives whole, and travels on with the next packet only', async () => {
     const rates = fc.integer({ min: 100, max: 5_000 });
     const property = fc.property(fc.nat(20_000), rates, (bytes, lineKbps) => {
       const packet = keyFrameOf(bytes);
@@ -47,7 +47,7 @@ describe('a key frame in pieces', () => {
       expect(Buffer.compare(reader.complete(EMPTY).video!.data, packet.video!.data)).to.equal(0);
       expect(reader.complete(EMPTY).video).to.equal(null);
     });
-    fc.assert(property, { seed: 36, numRuns: 30 });
+    await fc.assert(property, { seed: 36, numRuns: 30 });
   });
 
   it('is refused if a piece is missing, or reaches beyond its end', () => {

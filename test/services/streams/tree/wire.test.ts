@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   decodePacket,
   encodePacket,
@@ -53,16 +53,16 @@ const packets: fc.Arbitrary<Packet> = uint32.chain(value => {
 });
 
 describe('the wire format of packets', () => {
-  it('decodes what it has encoded, wherever the bytes lie in their buffer', () => {
+  it('decodes what it has encoded, wherever the bytes lie in their buffer', async () => {
     const property = fc.property(packets, fc.nat(7), (packet, offset) => {
       const shifted = new Uint8Array(offset + packetBytes(packet));
       shifted.set(encodePacket(packet), offset);
       expect(decodePacket(shifted.subarray(offset))).to.eql(packet);
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  it('accepts damaged bytes only if they are exactly the encoding of a packet', () => {
+  it('accepts damaged bytes only if they are exactly the encoding of a packet', async () => {
     const counts = { accepted: 0, refused: 0 };
     const damage = fc.record({
       at: fc.nat(),
@@ -83,7 +83,7 @@ describe('the wire format of packets', () => {
         if (decoded) expect(encodePacket(decoded)).to.eql(bytes);
       },
     );
-    fc.assert(property, { ...RUNS, numRuns: 500 });
+    await fc.assert(property, { ...RUNS, numRuns: 500 });
     expect(Math.min(counts.accepted, counts.refused)).to.be.above(50);
   });
 
@@ -108,7 +108,7 @@ describe('MessageReader', () => {
     expect(new MessageReader().read(json({ ...message, later: 1 }))).to.eql(message);
   });
 
-  it('refuses arbitrary bytes and arbitrary JSON without throwing', () => {
+  it('refuses arbitrary bytes and arbitrary JSON without throwing', async () => {
     const tagged = fc
       .tuple(fc.nat(5), data)
       .map(([tag, rest]) => Uint8Array.of(tag, ...rest.slice(0, 9)));
@@ -117,7 +117,7 @@ describe('MessageReader', () => {
       path: fc.jsonValue(),
     });
     const input = fc.oneof(tagged, fc.jsonValue().map(json), typed.map(json));
-    fc.assert(
+    await fc.assert(
       fc.property(input, bytes => new MessageReader().read(bytes) === null),
       RUNS,
     );
