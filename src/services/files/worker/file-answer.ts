@@ -27,7 +27,18 @@ const STATUS_BY_CODE: Readonly<Record<string, number>> = {
 /** A response of plain text. */
 export function textAnswer(status: number, text: string): Answer {
   const headers = { 'content-type': 'text/plain; charset=utf-8' };
-  return { status, headers, body: skip => new Blob([text]).slice(skip).stream() };
+  const bytes = new TextEncoder().encode(text);
+  return { status, headers, body: skip => streamOf(bytes.slice(skip)) };
+}
+
+/** Node reads the stream of a `Blob` in real time, which a simulation does not wait for. */
+function streamOf(bytes: Uint8Array<ArrayBuffer>): ReadableStream<Uint8Array<ArrayBuffer>> {
+  return new ReadableStream({
+    start(controller) {
+      if (bytes.length > 0) controller.enqueue(bytes);
+      controller.close();
+    },
+  });
 }
 
 /** The response for a failed read. Errors that may pass, such as `away`, get status 503. */
