@@ -21,8 +21,8 @@ export interface TabDriver {
   crash?(): Promise<void>;
   /** The id of the tab's own process. No other tab may be busy meanwhile. */
   processId?(): Promise<number>;
-  /** Pauses the page's scripts in a task in which the condition holds. Resolves to a function that lets them go on. */
-  pauseWhen?(condition: string): Promise<() => Promise<void>>;
+  /** Blocks the page in a task in which the condition holds. The task ends when its process wakes from a suspension. */
+  blockWhen?(condition: string): Promise<void>;
 }
 
 export interface BrowserDriver {
@@ -82,6 +82,12 @@ async function findWorkingRenderer(tools: DevTools, work: () => Promise<unknown>
   throw new Error("the tab's process cannot be told from the other renderers");
 }
 
+/** What a page logs when `blockWhen` has blocked it. */
+const BLOCKED = 'blocked until a suspension';
+
+/** A blocked page takes such a gap in its clock for a suspension. */
+const SUSPENSION_MS_MIN = 1_000;
+
 async function openInChromium(
   tools: DevTools,
   url: string,
@@ -103,13 +109,15 @@ async function openInChromium(
       tools.on(sessionId, event, () => resolve());
       send(method).catch(reject);
     });
+  let onBlocked = (): void => {};
   tools.on<{ args: { value?: unknown; description?: string }[] }>(
     sessionId,
     'Runtime.consoleAPICalled',
-    ({ args }) =>
-      listener.onConsole(
-        args.map(({ value, description }) => description ?? String(value)).join(' '),
-      ),
+    ({ args }) => {
+      const text = args.map(({ value, description }) => description ?? String(value)).join(' ');
+      if (text === BLOCKED) onBlocked();
+      else listener.onConsole(text);
+    },
   );
   tools.on(sessionId, 'Page.javascriptDialogOpening', () => {
     listener.onDialog();
@@ -131,16 +139,21 @@ async function openInChromium(
       findWorkingRenderer(tools, () =>
         send('Runtime.evaluate', { expression: 'for (let i = 0; i < 2e8; i++);' }),
       ),
-    async pauseWhen(condition) {
-      const paused = new Promise(resolve => tools.on(sessionId, 'Debugger.paused', resolve));
-      await send('Debugger.enable');
+    async blockWhen(condition) {
+      const blocked = new Promise<void>(resolve => (onBlocked = resolve));
 
+      // The debugger's pause would not do: Chromium fails the callback of a Web Lock that is granted during it.
       const expression = `{
-        const poll = () => { if (${condition}) debugger; else setTimeout(poll, 10); };
+        const poll = () => {
+          if (!(${condition})) return setTimeout(poll, 10);
+
+          let last = Date.now();
+          console.log('${BLOCKED}');
+          for (let now = last; now - last < ${SUSPENSION_MS_MIN}; now = Date.now()) last = now;
+        };
         setTimeout(poll);
       }`;
-      await Promise.all([paused, send('Runtime.evaluate', { expression })]);
-      return () => send('Debugger.disable');
+      await Promise.all([blocked, send('Runtime.evaluate', { expression })]);
     },
     async crash() {
       await end('Page.crash', 'Inspector.targetCrashed');

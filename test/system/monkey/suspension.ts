@@ -88,12 +88,11 @@ async function play(scene: Scene): Promise<string> {
   const early = random.next() < 0.5 && !scene.isLineStalled ? await openAlbum(ann) : null;
 
   const moment = await (scene.isLineStalled ? addUntilStalled : addUntilMoment)(old, scene);
-  const resume = scene.isLineStalled ? await pauseOutsideTransactions(old) : null;
+  if (scene.isLineStalled) await blockOutsideTransactions(old);
   process.kill(pid, 'SIGSTOP');
   journal.note(`${old.name} is suspended ${moment}`);
   let hasAnswered = false;
-  // The tab gets both commands when it wakes up.
-  const question = Promise.all([resume?.(), old.evaluate('0')]).then(() => (hasAnswered = true));
+  const question = old.evaluate('0').then(() => (hasAnswered = true));
   question.catch(() => {}); // The driver gives up if the tab stays suspended for a minute.
 
   const startMs = performance.now();
@@ -148,9 +147,9 @@ async function addUntilStalled(tab: MonkeyTab, { phones }: Scene): Promise<strin
 }
 
 /** A tab that only reported an idle moment could begin a transaction before the signal arrives. */
-function pauseOutsideTransactions(tab: MonkeyTab): Promise<() => Promise<void>> {
-  const paused = tab.driver.pauseWhen!('album.openTransactionCount() === 0');
-  return within(`${tab.name} has no open transaction`, ARRIVAL_MS, paused);
+function blockOutsideTransactions(tab: MonkeyTab): Promise<void> {
+  const blocked = tab.driver.blockWhen!('album.openTransactionCount() === 0');
+  return within(`${tab.name} has no open transaction`, ARRIVAL_MS, blocked);
 }
 
 /** Begins to add entries, and resolves at a random time or after a random piece of an upload. Describes that moment. */
