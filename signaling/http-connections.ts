@@ -35,7 +35,7 @@ const REQUEST_COUNT_MAX = 32;
 /** The objects of a request and its response, and an answer in JSON. */
 const REQUEST_BYTES = 6 * 1024;
 
-/** What a stream buffers in each direction. Node's default is four times as much from version 22 on. */
+/** What a stream buffers in each direction. Node's default is four times as much. */
 export const STREAM_BYTES = 16 * 1024;
 
 type Options = {

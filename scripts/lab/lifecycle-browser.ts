@@ -69,7 +69,7 @@ export async function launchForLifecycle(launch: LifecycleLaunch): Promise<Brows
 
 function pipeTransport(input: Writable, output: Readable): ConnectOverCDPTransport {
   const transport: ConnectOverCDPTransport = {
-    send: message => writeMessage(input, message),
+    send: message => writeMessage(input, withoutFocusEmulation(message)),
     close: () => void input.end(),
   };
   readMessages(output, message => transport.onmessage?.(message));
@@ -77,4 +77,11 @@ function pipeTransport(input: Writable, output: Readable): ConnectOverCDPTranspo
   // A message to a browser that is just being killed: its end is told by `close`.
   input.on('error', () => {});
   return transport;
+}
+
+/** Playwright emulates the focus even with `noDefaults`, and a page with an emulated focus is never hidden. */
+function withoutFocusEmulation(message: object): object {
+  const isEmulation =
+    'method' in message && message.method === 'Emulation.setFocusEmulationEnabled';
+  return isEmulation ? { ...message, params: { enabled: false } } : message;
 }

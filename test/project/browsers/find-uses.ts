@@ -154,12 +154,15 @@ export function findUses(wanted: ReadonlySet<string>): Map<string, Uses> {
   const api = new API({ cwd: ROOT });
   try {
     const config = join(import.meta.dirname, 'tsconfig.json');
-    const { program, checker, rootFiles } = api
+    const { program, checker, parsedCommandLine } = api
       .createSnapshot({ openProjects: [config] })
       .getConfiguredProject(config)!;
     const finder = new Finder(checker, wanted);
     return new Map(
-      rootFiles.map(file => [fromRoot(file), finder.usesOf(program.getSourceFile(file)!)]),
+      parsedCommandLine.fileNames.map(file => [
+        fromRoot(file),
+        finder.usesOf(program.getSourceFile(file)!),
+      ]),
     );
   } finally {
     api.close();

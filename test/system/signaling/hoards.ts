@@ -107,7 +107,7 @@ const requests = (count: number, request: object): Value[] =>
 /** Each of these opens a connection that holds as much as it can in one way. */
 export const HOARDS = {
   'half a head': visitor => {
-    const headers = Array.from({ length: 1_200 }, (_, i) => `h${i}: ${i}`);
+    const headers = Array.from({ length: 120 }, (_, i) => `h${i}: ${'x'.repeat(100)}`);
     return visitor.send(visitor.head('GET /', ...headers));
   },
   'half a body': visitor => {

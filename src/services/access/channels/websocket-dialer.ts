@@ -19,7 +19,7 @@ export type WebSocketClass = new (url: string) => WebSocketLike;
 export type WebSocketDialerOptions = {
   /** The `--clients-url` of an always-on peer. */
   readonly url: string;
-  /** Default: the global class, which Node has from version 22. */
+  /** Default: the global class. */
   readonly WebSocket?: WebSocketClass | undefined;
 };
 

@@ -33,8 +33,8 @@ export async function unlessOffline<T>(
 }
 
 function looksOffline(ring: Tabring): boolean {
-  // Node has no `onLine`, and before version 21 no `navigator`.
-  const { onLine = true } = (globalThis.navigator ?? {}) as Partial<Navigator>;
+  // Node has no `onLine`.
+  const { onLine = true } = navigator as Partial<Navigator>;
   if (!onLine) return true;
   if (ring.status === 'isolated' || ring.missing !== null) return true;
   return ring.snapshot().vault?.status === 'away';
