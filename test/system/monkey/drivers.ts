@@ -142,7 +142,7 @@ async function openInChromium(
     async blockWhen(condition) {
       const blocked = new Promise<void>(resolve => (onBlocked = resolve));
 
-      // The debugger's pause would not do: Chromium fails the callback of a Web Lock that is granted during it.
+      // The debugger's pause would not do: Chromium reports a callback that falls into it as an uncaught error.
       const expression = `{
         const poll = () => {
           if (!(${condition})) return setTimeout(poll, 10);
