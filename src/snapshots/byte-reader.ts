@@ -1,9 +1,8 @@
 import { aborted } from '../api/calls/give-up.ts';
+import { streamOfBlob } from '../kit/blob-stream.ts';
 import { unlessAborted } from '../runtime/wait.ts';
 import { checks } from './errors.ts';
 import type { SnapshotChunks, SnapshotSource } from './types.ts';
-
-const SLICE_BYTES = 2 ** 20;
 
 type Chunks = {
   next(): Promise<{ readonly done?: boolean | undefined; readonly value?: unknown }>;
@@ -69,17 +68,10 @@ export function sizeOf(source: SnapshotSource): number | null {
 }
 
 async function openSource(source: SnapshotSource): Promise<SnapshotChunks> {
-  if (source instanceof Blob) return slicesOf(source);
+  if (source instanceof Blob) return streamOfBlob(source);
   if (source instanceof Uint8Array) return once(source);
   if (typeof source === 'function') return source();
   throw checks.refusal('source', 'a Blob, a Uint8Array or a function that opens a stream', source);
-}
-
-/** Node reads the stream of a `Blob` in real time, which a simulation does not wait for. It reads slices at once. */
-async function* slicesOf(blob: Blob): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < blob.size; at += SLICE_BYTES) {
-    yield new Uint8Array(await blob.slice(at, at + SLICE_BYTES).arrayBuffer());
-  }
 }
 
 async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {

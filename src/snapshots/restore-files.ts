@@ -1,3 +1,4 @@
+import { streamOfBlob } from '../kit/blob-stream.ts';
 import type { Files } from '../services/files/types.ts';
 import { BlockReader } from './block-reader.ts';
 import { sizeOf } from './byte-reader.ts';
@@ -26,7 +27,9 @@ export async function restoreFiles(
   checks.files(files);
   const { signal, onProgress } = checkOptions(options);
   const size = sizeOf(source);
-  const reader = await BlockReader.open(source, signal);
+  const { environment } = files.ring;
+  const opener = source instanceof Blob ? () => streamOfBlob(source, environment) : source;
+  const reader = await BlockReader.open(opener, signal);
   const report = (): void => {
     const { bytes } = reader.summary;
     onProgress?.({ phase: 'files', share: size === null ? null : bytes / size, bytes });

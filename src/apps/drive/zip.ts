@@ -1,4 +1,5 @@
 import { makeZip } from 'client-zip';
+import { streamOfBlob } from '../../kit/blob-stream.ts';
 import { utf8Length } from '../../kit/bytes.ts';
 import { chunksOf } from '../../kit/chunks.ts';
 import { messageOf } from '../../kit/errors.ts';
@@ -131,7 +132,8 @@ async function contentOf(
   const ahead: Uint8Array[] = [];
   let chunks: AsyncGenerator<Uint8Array>;
   try {
-    chunks = chunksOf(data.stream(), CHUNK_BYTES, { signal });
+    const stream = data instanceof Blob ? streamOfBlob(data) : data.stream();
+    chunks = chunksOf(stream, CHUNK_BYTES, { signal });
     while (ahead.length * CHUNK_BYTES < AHEAD_BYTES) {
       const next = await chunks.next();
       if (next.done) break;

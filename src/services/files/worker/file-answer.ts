@@ -1,3 +1,4 @@
+import { streamOfBlob } from '../../../kit/blob-stream.ts';
 import { PIECE_BYTES } from '../disk/disk.ts';
 import type { FileId, Files } from '../types.ts';
 import type { Answer } from './answer-worker.ts';
@@ -27,18 +28,7 @@ const STATUS_BY_CODE: Readonly<Record<string, number>> = {
 /** A response of plain text. */
 export function textAnswer(status: number, text: string): Answer {
   const headers = { 'content-type': 'text/plain; charset=utf-8' };
-  const bytes = new TextEncoder().encode(text);
-  return { status, headers, body: skip => streamOf(bytes.slice(skip)) };
-}
-
-/** Node reads the stream of a `Blob` in real time, which a simulation does not wait for. */
-function streamOf(bytes: Uint8Array<ArrayBuffer>): ReadableStream<Uint8Array<ArrayBuffer>> {
-  return new ReadableStream({
-    start(controller) {
-      if (bytes.length > 0) controller.enqueue(bytes);
-      controller.close();
-    },
-  });
+  return { status, headers, body: skip => streamOfBlob(new Blob([text]).slice(skip)) };
 }
 
 /** The response for a failed read. Errors that may pass, such as `away`, get status 503. */
