@@ -14,7 +14,7 @@ import type {
   OnResult,
 } from './messaging-contract.ts';
 import { originOf } from './origin.ts';
-import { OwnAnswers } from './own-answers.ts';
+import { OwnAnswers, type OnQuestion } from './own-answers.ts';
 import { Repeats, type RepeatsConfig } from './repeats.ts';
 
 export type BroadcastConfig = {
@@ -30,6 +30,8 @@ export type BroadcastConfig = {
   readonly isAttended: boolean;
   /** Combines answers to questions. */
   readonly merge: MergeAnswers;
+  /** By default, each question is emitted for the application. */
+  readonly onQuestion?: OnQuestion;
 };
 
 export const BROADCAST_CONFIG: BroadcastConfig = {
@@ -310,7 +312,7 @@ export class Broadcast {
       if (isBegun) this.#concludeIfDone(job, out);
     };
     const asked = { name, from: origin.peer, payload, untilMs, isNew };
-    this.#own ??= new OwnAnswers(this.#config.jobCountMax);
+    this.#own ??= new OwnAnswers(this.#config.jobCountMax, this.#config.onQuestion);
     const isWanted = this.#own.want(asked, answers.question, onOutcome, out);
     if (!isWanted) answers.isAwaited = false;
     isBegun = true;

@@ -16,6 +16,7 @@ import {
 } from './group-message.ts';
 import type { MessagingOut, MessagingParts, MessagingRouter } from './messaging-contract.ts';
 import { originOf } from './origin.ts';
+import type { Recall } from './recall.ts';
 import { symmetricPoints } from './symmetric-points.ts';
 
 export type GroupKeeperConfig = {
@@ -84,27 +85,29 @@ export function groupPoints(group: string, degree: number): Id[] {
 /**
  * Keeps the members of each group that has a point in this peer's range, as soft state that the members
  * refresh, and delivers publications to each of them. A keeper that has kept a group for a short time only also
- * asks the other points, so that a keeper's crash loses no publication.
+ * asks the other points, so that a keeper's crash loses no publication. If those have new keepers too, it recalls the
+ * members of its range.
  */
 export class GroupKeeper {
   readonly #ring: RingState;
   readonly #links: LinkTable;
   readonly #router: MessagingRouter;
   readonly #courier: Courier;
+  readonly #recall: Recall;
   readonly #config: GroupKeeperConfig;
   readonly #groups = new Map<string, Kept>();
   readonly #publishing = new Map<string, Publishing>();
   #recordCount = 0;
 
   constructor(
-    { ring, links, router }: MessagingParts,
-    courier: Courier,
+    { ring, links, router, courier, recall }: MessagingParts & { courier: Courier; recall: Recall },
     config: GroupKeeperConfig,
   ) {
     this.#ring = ring;
     this.#links = links;
     this.#router = router;
     this.#courier = courier;
+    this.#recall = recall;
     this.#config = config;
   }
 
@@ -127,10 +130,13 @@ export class GroupKeeper {
         return this.#answer(delivery, { type: 'group.leaveOk' });
       }
       case 'group.members': {
-        const refs = this.#members(payload.group, out).slice(0, GROUP_MEMBERS_MAX);
-        this.#answer(delivery, { type: 'group.membersOk', refs });
-        if (payload.wantsCheck) this.#check(payload.group, out);
-        return;
+        const list = (): void => {
+          const refs = this.#members(payload.group, out).slice(0, GROUP_MEMBERS_MAX);
+          const isUnsure = this.#recall.isUnsure(out.now);
+          this.#answer(delivery, { type: 'group.membersOk', refs, ...(isUnsure && { isUnsure }) });
+          if (payload.wantsCheck) this.#check(payload.group, out);
+        };
+        return payload.wantsRecall ? this.#recall.run(list, out) : list();
       }
       case 'group.publish':
         return this.#onPublish({ ...delivery, payload }, origin, out);
@@ -182,9 +188,9 @@ export class GroupKeeper {
 
   /** The range has grown: other keepers may know more members of the groups in it than this peer. */
   onRangeGained(out: MessagingOut): void {
-    for (const kept of this.#groups.values()) {
-      kept.completeMs = out.now + this.#config.completeMs;
-    }
+    const completeMs = out.now + this.#config.completeMs;
+    for (const kept of this.#groups.values()) kept.completeMs = completeMs;
+    this.#recall.doubt(completeMs);
   }
 
   onTimer(out: MessagingOut): void {
@@ -291,14 +297,23 @@ export class GroupKeeper {
     const others = isComplete
       ? []
       : groupPoints(group, degree).filter(point => !this.#ring.isResponsible(point));
-    let openCount = others.length;
-    if (openCount === 0) return onMembers(this.#members(group, out));
-    const timeoutMs = this.#config.membersMs;
+
     // This peer may have no room to keep them all.
     const told = new Map<PeerId, PeerRef>();
+    const finish = (): void => {
+      for (const ref of this.#members(group, out)) told.set(ref.peer, ref);
+      onMembers([...told.values()]);
+    };
+
+    let openCount = others.length;
+    if (openCount === 0) return this.#recall.run(finish, out);
+
+    let isAnySure = false;
+    const timeoutMs = this.#config.membersMs;
     for (const point of others) {
       this.#router.request(point, { type: 'group.members', group }, { timeoutMs }, answer => {
         if (answer?.type === 'group.membersOk') {
+          if (!answer.isUnsure) isAnySure = true;
           for (const ref of answer.refs) {
             told.set(ref.peer, ref);
             this.#recordUnlessKnown(group, ref, out);
@@ -306,8 +321,9 @@ export class GroupKeeper {
         }
         openCount -= 1;
         if (openCount > 0) return;
-        for (const ref of this.#members(group, out)) told.set(ref.peer, ref);
-        onMembers([...told.values()]);
+
+        if (isAnySure) finish();
+        else this.#recall.run(finish, out);
       });
     }
   }

@@ -51,10 +51,14 @@ export const groupMembers = v.object({
   group: key,
   /** The keeper should also check whether they are still there, for later answers. */
   wantsCheck: v.exactOptional(v.literal(true)),
+  /** No keeper was sure of its members, so this one should recall them first. */
+  wantsRecall: v.exactOptional(v.literal(true)),
 });
 const groupMembersOk = v.object({
   type: v.literal('group.membersOk'),
   refs: v.pipe(v.array(peerRef), v.maxLength(GROUP_MEMBERS_MAX)),
+  /** The keeper has lately taken over a range, and may lack members. */
+  isUnsure: v.exactOptional(v.literal(true)),
 });
 
 /** A publication for one member, routed like `mail.send`. With an empty payload it only checks the membership. */

@@ -1,4 +1,5 @@
 import { Alarm } from '../kernel/alarm.ts';
+import type { Id } from '../kernel/identifier.ts';
 import type { PeerId } from '../kernel/machine.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import type { Delivery } from '../routing/router.ts';
@@ -85,24 +86,43 @@ export class Groups {
     }
   }
 
-  /** Lists the members that any keeper knows. More than half of the keepers must answer: a new one knows none. */
+  /**
+   * Lists the members that any keeper knows. More than half of the keepers must answer: a new one knows none. If all are
+   * new, one of them recalls the members.
+   */
   members(group: string, timeoutMs: number, onResult: OnResult): void {
     const points = this.#points(group);
     const members = new Set<PeerId>();
     const question = { type: 'group.members', group, wantsCheck: true } as const;
     const options = { timeoutMs: Math.min(timeoutMs, this.#config.joinMs) };
+    const finish = (): void => onResult({ type: 'listed', members: [...members].sort() });
+    const recallAt = (point: Id): void => {
+      this.#router.request(point, { ...question, wantsRecall: true }, options, answer => {
+        if (answer?.type !== 'group.membersOk') return this.#giveUp(group, false, onResult);
+        for (const { peer } of answer.refs) members.add(peer);
+        finish();
+      });
+    };
+
     let openCount = points.length;
     let answerCount = 0;
+    let isAnySure = false;
+    let answeredAt: Id | null = null;
     for (const point of points) {
       this.#router.request(point, question, options, answer => {
         if (answer?.type === 'group.membersOk') {
           answerCount += 1;
+          answeredAt ??= point;
+          if (!answer.isUnsure) isAnySure = true;
           for (const { peer } of answer.refs) members.add(peer);
         }
         openCount -= 1;
         if (openCount > 0) return;
-        if (2 * answerCount <= points.length) return this.#giveUp(group, false, onResult);
-        onResult({ type: 'listed', members: [...members].sort() });
+        if (answeredAt === null || 2 * answerCount <= points.length) {
+          return this.#giveUp(group, false, onResult);
+        }
+        if (isAnySure) finish();
+        else recallAt(answeredAt);
       });
     }
   }
@@ -167,6 +187,24 @@ export class Groups {
     }
   }
 
+  /** Renews this peer's memberships at some of their points, and calls back when those have answered or timed out. */
+  renew(isWanted: (point: Id) => boolean, timeoutMs: number, onDone: () => void): void {
+    const wanted = [...this.#own].flatMap(group => {
+      const point = this.#points(group).find(isWanted);
+      return point === undefined ? [] : { group, point };
+    });
+
+    let openCount = wanted.length;
+    if (openCount === 0) return onDone();
+
+    for (const { group, point } of wanted) {
+      this.#router.request(point, this.#joinOf(group), { timeoutMs }, () => {
+        openCount -= 1;
+        if (openCount === 0) onDone();
+      });
+    }
+  }
+
   /** Called when a silent peer is back: keepers may have removed this peer meanwhile. */
   hurry(out: MessagingOut): void {
     if (this.#own.size > 0) this.#refresh.setIn(HURRY_MS, out);
@@ -191,13 +229,16 @@ export class Groups {
       if (keptCount > 0) return onResult({ type: 'delivered' });
       this.#giveUp(group, fullCount > 0, onResult);
     };
-    const number = this.#nextNumber++;
-    const join = { type: 'group.join', group, number, ref: this.#ring.self } as const;
+    const join = this.#joinOf(group);
     for (const point of points) {
       this.#router.request(point, join, { timeoutMs: patienceMs }, answer =>
         onAnswer(answer?.type === 'group.joinOk' ? answer.isFull : null),
       );
     }
+  }
+
+  #joinOf(group: string) {
+    return { type: 'group.join', group, number: this.#nextNumber++, ref: this.#ring.self } as const;
   }
 
   #giveUp(group: string, isFull: boolean, onResult: OnResult): void {

@@ -16,6 +16,8 @@ import type {
 } from './messaging-contract.ts';
 import type { MessagingMessage, MessagingRouted } from './messaging-message.ts';
 import { originOf } from './origin.ts';
+import type { OnQuestion } from './own-answers.ts';
+import { Recall, RECALL_HANDLER, recalledPoints } from './recall.ts';
 import { REPEATS_CONFIG, type RepeatsConfig } from './repeats.ts';
 import { RequestClient } from './request-client.ts';
 import {
@@ -75,11 +77,20 @@ export class Messaging {
     this.#requestClient = new RequestClient(ring, this.courier);
     const serverConfig = { ...REQUEST_SERVER_CONFIG, ...config.requests };
     this.requestServer = new RequestServer(ring, router, serverConfig, repeats);
-    const broadcastConfig = { ...BROADCAST_CONFIG, ...config.broadcast, isAttended };
+    const onQuestion: OnQuestion = (question, out) => {
+      if (question.handler !== RECALL_HANDLER) return out.emit(question);
+      this.#groups.renew(recalledPoints(question.payload), question.withinMs, () =>
+        this.broadcast.reply(question.token, { type: 'reply', payload: new Uint8Array() }, out),
+      );
+    };
+    const broadcastConfig = { ...BROADCAST_CONFIG, ...config.broadcast, isAttended, onQuestion };
     this.broadcast = new Broadcast(parts, this.budgets, broadcastConfig, repeats);
     this.#groups = new Groups(ring, router, { ...GROUPS_CONFIG, ...config.groups }, repeats);
     const keeperConfig = { ...GROUP_KEEPER_CONFIG, ...config.groupKeeper };
-    this.groupKeeper = new GroupKeeper(parts, this.courier, keeperConfig);
+    const recall = new Recall(ring, (payload, ...rest) =>
+      this.call({ type: 'ask', handler: RECALL_HANDLER, payload }, ...rest),
+    );
+    this.groupKeeper = new GroupKeeper({ ...parts, courier: this.courier, recall }, keeperConfig);
   }
 
   call(op: MessagingOp, timeoutMs: number, onResult: OnResult, out: MessagingOut): void {
@@ -175,6 +186,8 @@ export class Messaging {
   onJoined(out: MessagingOut): void {
     if (!this.#hasExpiry) out.setTimer('groups.expire', EXPIRE_MS);
     this.#hasExpiry = true;
+    // The successor hands over the members that it knows, but may have just lost some itself.
+    if (!this.#ring.isAlone) this.groupKeeper.onRangeGained(out);
     this.#groups.refresh(out);
   }
 

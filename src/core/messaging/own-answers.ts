@@ -1,8 +1,14 @@
 import type { PeerId } from '../kernel/machine.ts';
 import type { Question } from './broadcast-message.ts';
-import type { HandlerOutcome, MessagingOut } from './messaging-contract.ts';
+import type { HandlerOutcome, MessagingEvent, MessagingOut } from './messaging-contract.ts';
 
 type OnOutcome = (outcome: HandlerOutcome) => void;
+
+/** Gets a question answered by a call of `reply` with its token. */
+export type OnQuestion = (
+  question: Extract<MessagingEvent, { type: 'message.question' }>,
+  out: MessagingOut,
+) => void;
 
 /** This peer's answer to one question. */
 type Own = {
@@ -35,11 +41,13 @@ const PATHS_MAX = 8;
  */
 export class OwnAnswers {
   readonly #countMax: number;
+  readonly #onQuestion: OnQuestion;
   readonly #own = new Map<string, Own>();
   readonly #running = new Map<number, Own>();
   #nextToken = 1;
 
-  constructor(countMax: number) {
+  constructor(countMax: number, onQuestion: OnQuestion = (question, out) => out.emit(question)) {
+    this.#onQuestion = onQuestion;
     this.#countMax = countMax;
   }
 
@@ -67,14 +75,8 @@ export class OwnAnswers {
     const token = this.#nextToken++;
     this.#own.set(name, own);
     this.#running.set(token, own);
-    out.emit({
-      type: 'message.question',
-      token,
-      from,
-      handler,
-      payload,
-      withinMs: untilMs - out.now,
-    });
+    const withinMs = untilMs - out.now;
+    this.#onQuestion({ type: 'message.question', token, from, handler, payload, withinMs }, out);
     return true;
   }
 

@@ -20,7 +20,7 @@ export function review(
   return isLacking || slots.length === 0 ? result : { type: 'late' };
 }
 
-function keysOf(op: PeerOp): string[] {
+export function keysOf(op: PeerOp): string[] {
   if (op.type === 'get' || op.type === 'put') return [op.key];
   if (op.type === 'getSet') return [op.set];
   if (op.type === 'getRange') return [op.partition];

@@ -127,6 +127,27 @@ describe('groups (simulated)', function () {
       }
     });
 
+    for (const how of ['leave', 'crash'] as const) {
+      it(`find their members at once after all keepers ${how} (seed ${seed})`, () => {
+        const sim = grow(16, { seed });
+        const going = keepers(sim);
+        const [publisher, ...members] = sim.members.filter(host => !going.includes(host));
+        const ids = members.slice(0, 3).map(({ id }) => id);
+        join(sim, members.slice(0, 3));
+        const received = new Received(sim);
+
+        for (const keeper of going) sim[how](keeper);
+        sim.run(4_000);
+        const listing = begin(sim, publisher!, { type: 'groupMembers', group: GROUP });
+        const result = sim.await(publisher!, publish('after the lesson'));
+        sim.run(1_000);
+
+        expect(result).to.deep.equal({ type: 'published', delivered: 3, undelivered: [] });
+        expect(received.publications.map(({ by }) => by)).to.have.members(ids);
+        expect(listing.result).to.deep.equal({ type: 'listed', members: ids.toSorted() });
+      });
+    }
+
     it(`keep their members while other peers join and leave the ring (seed ${seed})`, () => {
       const sim = grow(12, { seed });
       const members = sim.random.sample(sim.members, 4);

@@ -28,7 +28,7 @@ import { loadArea } from './load.ts';
 import { managementArea } from './management.ts';
 import { meetingsArea, movedPeersArea } from './meetings.ts';
 import { mergeArea } from './merge.ts';
-import { groupKeepersArea, pipesArea } from './messaging.ts';
+import { groupKeepersArea, pipesArea, wakingArea } from './messaging.ts';
 import type { Area } from './mutant.ts';
 import { objectsArea } from './objects.ts';
 import { observersArea } from './observers.ts';
@@ -69,6 +69,7 @@ export const AREAS: readonly Area[] = [
   routingArea,
   broadcastsArea,
   groupKeepersArea,
+  wakingArea,
   pipesArea,
   viewsArea,
   lastWordsArea,

@@ -16,6 +16,33 @@ export const groupKeepersArea: Area = {
         replacement: ``,
         why: 'A new keeper to which there is no link yet never gets the members.',
       },
+      'members-are-not-recalled': {
+        source: `this.#recall.doubt(completeMs);`,
+        replacement: ``,
+        why: 'After all keepers have gone, publications miss members and name none.',
+      },
+    },
+  }),
+};
+
+/** Keeps the outcome of a write known when its tab has just woken up. */
+export const wakingArea: Area = {
+  name: 'waking',
+  tests: ['test/api/waking.test.ts'],
+  mutants: mutantsOf({
+    'src/core/peer/peer.ts': {
+      'writes-at-once-after-sleep': {
+        source: `if (gapMs > SLEPT_MS) this.calls.onWoken();`,
+        replacement: ``,
+        why: 'The restart that follows a sleep leaves the outcome of the write unknown.',
+      },
+    },
+    'src/api/calls/calls.ts': {
+      'held-put-is-overtaken': {
+        source: `if (this.#firstInLine.size > 0 && !this.#firstInLine.has(op)) {`,
+        replacement: `if (false) {`,
+        why: 'An older value replaces a newer one after a restart.',
+      },
     },
   }),
 };

@@ -22,6 +22,7 @@ const BY_FIRST_TEST = [
   'api/sets.page',
   'api/tabring.page',
   'api/transaction.page',
+  'api/waking',
   'apps/backup/backup',
   'apps/backup/contract',
   'apps/cache/cache',

@@ -1,0 +1,92 @@
+import { expect } from 'chai';
+import type { Tabring } from '../../src/index.ts';
+import { Simulation } from '../../src/simulation/index.ts';
+
+/* Goal: a write just after a sleep has a known outcome. Method: a laptop sleeps in virtual time. */
+
+const SLEEP_MS = 600_000;
+
+type Story = (sim: Simulation, sleeper: Tabring, other: Tabring) => Promise<void>;
+
+/** Runs the story when the sleeper has just woken up. The tab that joins first runs the vault's peer. */
+function afterSleep({ vault = true, isFirst = false, awakeMs = 0 }, story: Story): Promise<void> {
+  const latency = { type: 'uniform', minMs: 20, maxMs: 30 } as const;
+  const sim = new Simulation({ seed: 1, slotCount: 4, network: { latency } });
+  const join = (): Promise<Tabring> =>
+    sim.join({ network: 'club', secret: 'the secret of this club', vault, mayContinue: false });
+
+  return sim.drive(
+    async () => {
+      const [first, second] = [await join(), await join()];
+      if (!vault) await join();
+      const [sleeper, other] = isFirst ? [first, second] : [second, first];
+      await sleeper.put('note', 'old');
+      await sim.sleep(70_000);
+
+      sim.pause(sleeper, SLEEP_MS);
+      await sim.sleep(SLEEP_MS + awakeMs);
+      await story(sim, sleeper, other);
+    },
+    { withinMs: 2 * SLEEP_MS },
+  );
+}
+
+describe('a tab that has just woken up', () => {
+  for (const vault of [true, false]) {
+    for (const isFirst of [false, true]) {
+      const who = `the ${isFirst ? 'first' : 'second'} tab, ${vault ? 'with' : 'without'} a vault`;
+
+      it(`commits a put (${who})`, () =>
+        afterSleep({ vault, isFirst }, async (_, sleeper, other) => {
+          await sleeper.put('note', 'new');
+          expect(await other.get('note')).to.equal('new');
+        }));
+
+      it(`commits a transaction once (${who})`, () =>
+        afterSleep({ vault, isFirst, awakeMs: 300 }, async (_, sleeper, other) => {
+          await sleeper.transaction(async tx => tx.put('note', `${await tx.get<string>('note')}!`));
+          expect(await other.get('note')).to.equal('old!');
+        }));
+    }
+  }
+
+  it('keeps the order of the puts of a key across its restart', () =>
+    afterSleep({}, async (sim, sleeper, other) => {
+      const puts: Promise<void>[] = [];
+      for (const text of ['n', 'ne', 'new']) {
+        puts.push(sleeper.put('note', text));
+        await sim.sleep(800);
+      }
+
+      await Promise.all(puts);
+      expect(await other.get('note')).to.equal('new');
+    }));
+
+  it('commits a put when its network returns only after some seconds', () =>
+    afterSleep({ vault: false }, async (sim, sleeper, other) => {
+      sim.partition([[sleeper.id]]);
+      const put = sleeper.put('note', 'new');
+      await sim.sleep(5_000);
+      sim.heal();
+
+      await put;
+      expect(await other.get('note')).to.equal('new');
+    }));
+
+  it('writes nothing if it stays cut off, or if the put is aborted', () =>
+    afterSleep({ vault: false }, async (sim, sleeper, other) => {
+      sim.partition([[sleeper.id]]);
+      const codeOf = (put: Promise<void>) => put.catch((error: { code: string }) => error.code);
+      expect(await codeOf(sleeper.put('note', 'refused'))).to.equal('no-majority');
+
+      const stop = new AbortController();
+      const aborted = codeOf(sleeper.put('note', 'aborted', { signal: stop.signal }));
+      await sim.sleep(100);
+      stop.abort();
+      sim.heal();
+      await sim.sleep(30_000);
+
+      expect(await aborted).to.equal('aborted');
+      expect(await other.get('note')).to.equal('old');
+    }));
+});
