@@ -1,3 +1,4 @@
+import { DEFAULT_DEGREE } from '../src/api/arguments.ts';
 import { FINGER_CONFIG } from '../src/core/routing/finger-table.ts';
 import { ARITY_MAX, ARITY_MIN } from '../src/core/routing/ideals.ts';
 import { chosen, integer, integers, parseArguments, UsageError } from '../scripts/arguments.ts';
@@ -85,9 +86,10 @@ Only by name
   turns [COMMIT]      single calls in real tabs, by turns with the code of that commit (default HEAD)
   turnover            the time of repairs, and blocks for good, in simulated crowds; also takes --seed
     --browsers LIST     mean sizes, 6 to 1,000 each (default ${CROWD_SIZES.join()})
-    --degrees LIST      replicas, 1 to 8 each (default 4,6)
-    --minutes N         simulated time of each row, 1 to 100,000 (default 1,200 up to 10 browsers, 120 up to 128, else 30)
-    --slots N           1, 2, 4 and so on up to 1,024 (default 1 up to 128 browsers, else 16)
+    --degrees LIST      replicas, 1 to 8 each (default ${DEFAULT_DEGREE})
+    --minutes N         simulated time of each size, 0 to 100,000 (default 1,200 up to 10 browsers, 120 up to 100, else 30)
+    --starts N          further crowds of up to 10 browsers that run for five minutes, 0 to 10,000 (default 100)
+    --slots N           1, 2, 4 and so on up to 1,024 (default 1 up to 256 browsers, else 16)
   siblings            processor time of calls with one, three and eight tabs of one browser
   priority [RECORDS]  a put during an import of the same tab (default 3,000 records)
   import [LINES]      how long the import of a file blocks the page (default 100,000 lines)
@@ -165,8 +167,9 @@ export function readOptions(args: readonly string[]) {
     viewers: integer('viewers', values.viewers, [20, 1_000]) ?? 1_000,
     turnover: {
       sizes: integers('browsers', values.browsers, [6, 1_000]) ?? CROWD_SIZES,
-      degrees: integers('degrees', values.degrees, [1, 8]) ?? [4, 6],
-      minutes: integer('minutes', values.minutes, [1, 100_000]),
+      degrees: integers('degrees', values.degrees, [1, 8]) ?? [DEFAULT_DEGREE],
+      minutes: integer('minutes', values.minutes, [0, 100_000]),
+      startCount: integer('starts', values.starts, [0, 10_000]) ?? 100,
       slotCount: slotCountOf(values.slots),
     },
     isSteady: values.steady ?? false,
@@ -209,6 +212,7 @@ function parse(args: readonly string[]) {
       browsers: text,
       degrees: text,
       minutes: text,
+      starts: text,
       slots: text,
       steady: flag,
       write: flag,

@@ -16,7 +16,7 @@ model, turnover and watchers. The layers and their options:
     --older         every second peer runs the core of the previous release
     --placement P   auto or spread; some seeds then have peers of the previous release, or change the placement
   turnover          transactions in a crowd: a third of the visits end in a crash, and nobody returns;
-                    odd seeds have four replicas, and even seeds six
+                    every fourth seed has four replicas
     --older         every second browser runs the core of the previous release
   collections       rows, splits and a new index
     --older         every second tab runs the core of the previous release

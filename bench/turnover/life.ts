@@ -5,10 +5,13 @@ import { CROWD_NETWORK, Visits, type Departure } from './visits.ts';
 
 const VISIT_MS = 240_000;
 
-/** The first people arrive within this time. */
+/** The first people arrive within this time. The turnover begins right after it, while they are still on probation. */
 const ARRIVAL_MS = 20_000;
-/** Then their probation ends, and the cells reach their places. */
-const SETTLE_MS = 90_000;
+
+/** The data that each new owner has to copy, and the uplink over which it gets there. */
+const VALUE_COUNT = 200;
+const VALUE_BYTES = 1_000;
+const UPLINK_KBPS = 5_000;
 
 /** The time between two reads of all slots, which is also their timeout. */
 const PROBE_MS = 10_000;
@@ -44,8 +47,11 @@ export function runLife({ seed, size, degree, slotCount, forMs }: LifeOptions): 
     hasOneNetwork: true,
   });
   const meter = new RepairMeter(sim);
-  const arrive = ({ isPhone }: { isPhone: boolean }): SimulatedPeer =>
-    sim.addPeer({ role: 'auto', placement: 'auto', isPhone });
+  const arrive = ({ isPhone }: { isPhone: boolean }): SimulatedPeer => {
+    const tab = sim.addPeer({ role: 'auto', placement: 'auto', isPhone });
+    sim.setBandwidth(tab, { uplinkKbps: UPLINK_KBPS });
+    return tab;
+  };
   const depart = (tab: SimulatedPeer, how: Departure): void => {
     meter.onDeparture(tab, how);
     sim[how](tab);
@@ -53,13 +59,26 @@ export function runLife({ seed, size, degree, slotCount, forMs }: LifeOptions): 
   const visits = new Visits(sim, { size, visitMs: VISIT_MS, arrive, depart });
 
   for (let i = 0; i < size; i++) {
-    arrive({ isPhone: i % 3 === 2 });
+    const tab = arrive({ isPhone: i % 3 === 2 });
     sim.run(ARRIVAL_MS / size);
+    if (i === 0) fill(sim, tab);
   }
-  sim.run(SETTLE_MS);
 
   visits.start(sim.livePeers);
   return { ...runUntilBlocked(sim, forMs), repairsMs: meter.timesMs };
+}
+
+/** The founder stores the data before anybody else comes. */
+function fill(sim: Simulation, founder: SimulatedPeer): void {
+  sim.runUntil(() => sim.memberCount > 0, PROBE_MS);
+
+  let storedCount = 0;
+  for (let i = 0; i < VALUE_COUNT; i++) {
+    const put = { type: 'put', key: `key-${i}`, value: new Uint8Array(VALUE_BYTES) } as const;
+    sim.call(founder, put, ({ type }) => (storedCount += Number(type === 'written')));
+  }
+  sim.runUntil(() => storedCount === VALUE_COUNT, PROBE_MS);
+  if (storedCount < VALUE_COUNT) throw new Error(`only ${storedCount} values were stored`);
 }
 
 /** Lets a random browser read a key of each slot every `PROBE_MS`. */

@@ -83,7 +83,12 @@ async function close(ring: Tabring): Promise<void> {
 
 function start(): void {
   customElements.define('hotel-view', HotelView);
-  const peer = joinPage('control', { placement: 'spread', mayContinue: false });
+  // Balancing needs more tabs than replicas, and a visitor opens only a few.
+  const peer = joinPage('control', {
+    placement: 'spread',
+    replicationDegree: 4,
+    mayContinue: false,
+  });
   peer.ringRole = 'member';
   peer.addEventListener('ringready', ({ ring }) => {
     document.title = `${peerName(ring.id)} · control room · tabring`;

@@ -45,7 +45,7 @@ function showName(ring: Tabring): void {
  */
 export function joinPage(
   defaultNetwork: string,
-  more: Pick<JoinOptions, 'placement' | 'mayContinue' | 'onMerge'> = {},
+  more: Pick<JoinOptions, 'placement' | 'replicationDegree' | 'mayContinue' | 'onMerge'> = {},
 ): TabRing {
   const options = pageOptions(defaultNetwork);
   const element = find('tab-ring', TabRing);

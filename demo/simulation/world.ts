@@ -6,8 +6,6 @@ import { Crowd } from './crowd.ts';
 
 export const PEER_COUNT_MAX = 500;
 
-/** What the manual recommends for a crowd. With three replicas, it blocks some keys within minutes. */
-const DEGREE = 6;
 /** Interval at which the first peers join. */
 const JOIN_MS = 10;
 /** Intervals of virtual time at which rings are counted, and events are summed up for the log. */
@@ -76,7 +74,7 @@ export class World extends EventTarget {
 
   constructor({ seed, peerCount }: WorldOptions) {
     super();
-    this.simulation = new Simulation({ seed, hasCodec: false, degree: DEGREE, slotCount: 16 });
+    this.simulation = new Simulation({ seed, hasCodec: false, slotCount: 16 });
     this.ring = new SimulatedRing(this.simulation);
     this.#random = new Random(seed ^ 0x5eed);
     this.crowd = new Crowd(this.simulation, new Random(seed ^ 0xc0de));

@@ -35,7 +35,7 @@ Start a line with \`#\` for a heading, \`-\` for a list, or \`1.\` for a numbere
 
 [[category:Help]]`,
 
-  Replicas: `Each page has up to four replicas, stored in the IndexedDB of the browsers that joined first. Other browsers keep a standby copy. When an owner leaves, the others replace its replicas.
+  Replicas: `Each page has six replicas, stored in the IndexedDB of the browsers that joined first. Other browsers keep a standby copy. When an owner leaves, the others replace its replicas.
 
 A page can be read and saved while a **majority of its replicas** is online. Otherwise the wiki waits for the missing tabs. See also [[Transactions]].
 

@@ -54,8 +54,8 @@ describe('the number of disks, when an always-on peer is lost after all moves', 
   it('leaves out a former owner, which has dropped its copy', () => {
     const world = new World({ slotCount: 16, network: NETWORK });
     return world.sim.drive(async () => {
-      const ann = await world.join();
-      await world.join();
+      // Two of the three keep a cell beside the always-on peer.
+      const [ann] = await world.joinAll(3);
       await untilWhole(world.sim);
       await Promise.all(KEYS.map(key => ann.put(key, key)));
       const server = await world.join({ role: 'always-on' });
@@ -64,7 +64,7 @@ describe('the number of disks, when an always-on peer is lost after all moves', 
       world.sim.destroy(server);
       await world.until(() => ann.missing?.canContinue);
       const guest = await world.join({ role: 'guest' });
-      assert.equal((await inspectSlots(supervisorOf(guest), {})).diskCount, 1);
+      assert.equal((await inspectSlots(supervisorOf(guest), {})).diskCount, 2);
     });
   });
 });

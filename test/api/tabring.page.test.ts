@@ -86,7 +86,7 @@ describe('Tabring in one page', function () {
     expect(hops).to.equal(0);
     const replicas = await ring.replicas('a');
     expect(replicas.map(({ state, version }) => `${state} ${version}`)).to.deep.equal(
-      Array.from({ length: 4 }, () => 'active 1'),
+      Array.from({ length: 6 }, () => 'active 1'),
     );
     expect(replicas.map(replica => replica.position)).to.include(position);
     expect(await ring.find(ring.id)).to.deep.equal(owner);

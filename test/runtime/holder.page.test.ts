@@ -3,7 +3,7 @@ import type { JoinOptions, Tabring } from '../../src/index.ts';
 import { openFile } from '../../src/runtime/store/transfer.ts';
 import { deleteStores, Page, storeNames, type RingPage } from './pages.ts';
 
-const CELL_COUNT = 4_096;
+const CELL_COUNT = 6_144;
 
 /** Pages of one profile, each with module code of its own, real locks and real IndexedDB. */
 describe("the holder of a browser's cells", function () {
@@ -166,7 +166,8 @@ describe("the holder of a browser's cells", function () {
       (await open({ role: 'always-on' })).ring,
       (await open({ role: 'always-on' })).ring,
     ];
-    await until(() => rings.every(ring => cellsOf(ring) === CELL_COUNT / 2));
+    // A network that an always-on peer founds has four replicas.
+    await until(() => rings.every(ring => cellsOf(ring) === 2_048));
     expect(rings.map(ring => ring.snapshot().holder)).to.deep.equal([undefined, undefined]);
   });
 });

@@ -9,9 +9,6 @@ export const HELLO_FIELDS: { readonly features: string[] } = {
   features: ['channels', 'bulk', 'pipes'],
 };
 
-/** In a card that sees no crowd. Without it, 0.9.0 ignores crowds, and never rests. */
-export const CARD_FIELDS = { seesCrowd: false } as const;
-
 /** In `view.prepare`. Without them, 0.9.0 gives no promise while a batch or a large plan is locked. */
 export const VIEW_PREPARE_FIELDS = { knowsLargePlans: true, knowsBatches: true } as const;
 

@@ -58,6 +58,11 @@ export class Probation {
     return this.#profile.holder ?? null;
   }
 
+  /** Whether the profile is that of a phone or a tablet. Firefox without a disk looks the same. */
+  get isPhone(): boolean {
+    return !this.#profile.isLasting && !this.#profile.isReliable;
+  }
+
   get #role(): Traits['role'] {
     const { role, isLasting, founder } = this.#profile;
     if (role !== 'auto') return role === 'host' ? 'member' : role;

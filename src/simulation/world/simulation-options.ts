@@ -23,6 +23,7 @@ export type SimulationOptions = {
    * store. Default: a store is a plain table.
    */
   readonly layout?: BlockLayout;
+  /** Replaces the default of `replicationDegree`. A peer of `addPeer` founds with 6 otherwise. */
   readonly degree?: number;
   readonly slotCount?: number;
   /** Whether every message is encoded and decoded, as on a real link; off for large runs. */

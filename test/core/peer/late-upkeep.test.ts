@@ -62,8 +62,8 @@ describe('peers whose upkeep code loads late', () => {
     await sim.drive(async () => {
       server.hasCode = true;
       const rings: Tabring[] = [];
-      while (rings.length < 5) rings.push(await sim.join({ network: 'late', role: 'member' }));
-      const before = rings[4]!;
+      while (rings.length < 7) rings.push(await sim.join({ network: 'late', role: 'member' }));
+      const before = rings[6]!;
       await Promise.all([before.put('likes', 1), before.partition('room').put('a', 2)]);
       await sim.sleep(60_000);
       expect(before.snapshot().standby?.isCurrent).to.equal(true);

@@ -6,19 +6,26 @@ import { long, seedsTo } from '../../support/scale.ts';
 import { JOIN } from '../../support/world.ts';
 import { KEYS, meet, type Meeting } from './meeting.ts';
 
-const { keepHalfMs, keepHalfMsMax } = REPLICA_CONFIG;
+const { keepHalfMs } = REPLICA_CONFIG;
 
 describe('compact placement', () => {
   it('gives all slots to the browsers that came first, and a newcomer changes no view', () =>
     meet(async m => {
-      const steps = { A: 'A:AAAA', B: 'A:AABB', C: 'A:ABBC', D: 'A:ABCD' };
+      const steps = {
+        A: 'A:AAAAAA',
+        B: 'A:AAABBB',
+        C: 'A:AABBCC',
+        D: 'A:ABBCCD',
+        E: 'A:ABBCDE',
+        F: 'A:ABCDEF',
+      };
       for (const [name, owners] of Object.entries(steps)) {
         await m.arrive(name);
         await m.expect(owners);
       }
       const { epochs } = m;
-      await m.arrive('EFGH');
-      await m.arrive('I', {}, -3_600_000);
+      await m.arrive('GH');
+      await m.arrive('I', {}, { clockOffsetMs: -3_600_000 });
       await m.sim.sleep(90_000);
       assert.deepEqual(m.epochs, epochs);
       assert.equal(m.placements('ABCDEFGHI'), 'compact');
@@ -29,76 +36,71 @@ describe('compact placement', () => {
       await m.begin('ABCDEFGHIJKLMNOPQRST');
       await m.arrive('Z', { role: 'guest' });
       await m.sim.sleep(20_000);
-      for (const name of 'EKTZ') {
+      for (const name of 'GKTZ') {
         const { links } = m.of(name).snapshot();
         const linked = new Set(links.map(({ peer }) => peer));
-        for (const owner of 'ABCD') assert.ok(linked.has(m.of(owner).id), `${name}-${owner}`);
+        for (const owner of 'ABCDEF') assert.ok(linked.has(m.of(owner).id), `${name}-${owner}`);
       }
     }));
 
-  it('gives the senior the cell of an owner that leaves, until no peer has left for keepHalfMs', () =>
+  it('gives the senior half while the network runs out, until no peer has left for keepHalfMs', () =>
     meet(async m => {
       await m.begin('ABCDEFG');
       m.sim.close(m.of('C'));
-      await m.expect('A:AABD', 1_000);
+      await m.expect('A:ABDEFG', 1_000);
       m.sim.close(m.of('B'));
-      await m.expect('A:AADE', 1_000);
-      await m.sim.sleep(keepHalfMs - 5_000);
+      await m.expect('A:ADDEFG', 1_000);
       m.sim.close(m.of('G'));
-      await m.expectRest(keepHalfMs - 1_000);
-      await m.expect('A:ADEF');
+      await m.expect('A:AAADEF', 1_000);
+      await m.sim.sleep(keepHalfMs - 5_000);
+      m.sim.close(m.of('F'));
+      await m.expect('A:AAADDE', 1_000);
+      await m.expectRest(keepHalfMs - 2_000);
+      await m.expect('A:AADDEE');
       await m.expectRest();
     }));
 
-  it('keeps the senior working when the other owners leave within little more than three round trips', () =>
-    meet(
-      async m => {
-        await m.begin('ABCDEFG');
-        for (const name of 'BCDEFG') {
-          m.sim.close(m.of(name));
-          await m.sim.sleep(160);
-        }
-        await Promise.all(KEYS.map(key => m.of('A').put(key, 'alone')));
-        assert.equal(m.owners, 'A:AAAA');
-      },
-      { network: { latency: { type: 'uniform', minMs: 48, maxMs: 52 } } },
-    ));
+  // Among four, the first departure gives the senior its half. Among seven, two repairs come before that.
+  for (const { names, degree, gapMs } of [
+    { names: 'ABCD', degree: 4, gapMs: 160 },
+    { names: 'ABCDEFG', degree: 6, gapMs: 500 },
+  ]) {
+    it(`keeps the senior of ${names.length} working when the others leave ${gapMs} ms apart (${degree} replicas)`, () =>
+      meet(
+        async m => {
+          await m.begin(names);
+          for (const name of names.slice(1)) {
+            m.sim.close(m.of(name));
+            await m.sim.sleep(gapMs);
+          }
+          await Promise.all(KEYS.map(key => m.of('A').put(key, 'alone')));
+          assert.equal(m.owners, `A:${'A'.repeat(degree)}`);
+        },
+        { degree, network: { latency: { type: 'uniform', minMs: 48, maxMs: 52 } } },
+      ));
+  }
 
-  it('keeps the senior of three working when the owner of two cells crashes, and then the other one', () =>
+  it('keeps the senior of three working when one owner crashes, and then the other one', () =>
     meet(
       async m => {
         await m.begin('ABC');
-        assert.equal(m.owners, 'A:ABBC');
+        assert.equal(m.owners, 'A:AABBCC');
         m.sim.crash(m.of('B'));
         await m.sim.sleep(2_500);
         m.sim.crash(m.of('C'));
-        await m.expect('A:AAAA');
+        await m.expect('A:AAAAAA');
         await m.expectData('A');
       },
       { network: { latency: { type: 'uniform', minMs: 48, maxMs: 52 } } },
     ));
 
-  it('ends the half of the senior after keepHalfMsMax, although peers keep leaving', () =>
-    meet(async m => {
-      await m.begin('ABCDE');
-      m.sim.close(m.of('B'));
-      const endMs = m.sim.nowMs + keepHalfMsMax;
-      for (let visit = 0; m.sim.nowMs < endMs + 15_000; visit++) {
-        await m.arrive(String.fromCharCode(97 + visit));
-        await m.sim.sleep(keepHalfMs / 3);
-        if (m.sim.nowMs < endMs) assert.equal(m.owners, 'A:AACD');
-        m.sim.close(m.of(String.fromCharCode(97 + visit)));
-      }
-      assert.equal(m.owners, 'A:ACDE');
-    }));
-
   it('lets the next owner take over when the senior leaves, and restores the senior after a reload', () =>
     meet(async m => {
-      await m.begin('ABCDE');
+      await m.begin('ABCDEFG');
       m.sim.close(m.of('A'));
-      await m.expect('B:BBCD', 1_000);
+      await m.expect('B:BCDEFG', 1_000);
       await m.reload('A');
-      await m.expect('A:ABCD', 3_000);
+      await m.expect('A:ABCDEF', 3_000);
       await m.expectRest();
     }));
 
@@ -109,10 +111,10 @@ describe('compact placement', () => {
       await m.expectRest(3_000);
       await m.reload('B');
       await m.arrive('C');
-      await m.expect('A:ABBC');
+      await m.expect('A:AABBCC');
       await m.sim.sleep(5_000);
       m.sim.close(m.of('B'));
-      await m.expect('A:AACC', 3_000);
+      await m.expect('A:AAACCC', 3_000);
     }));
 
   it('moves nothing when an owner closes one of its two tabs', () =>
@@ -151,7 +153,7 @@ describe('compact placement', () => {
       assert.equal(lastWords.runOf(id), 2);
       assert.ok(post.isGone(id));
       for (const tab of siblings) m.sim.close(tab);
-      await m.expect('A:AAAA', 5_000);
+      await m.expect('A:AAAAAA', 5_000);
       await m.expectData('A');
     }));
 
@@ -180,7 +182,7 @@ describe('compact placement', () => {
       declare(
         `survives the crash of any one of ${names.length} members at rest (seed ${seed})`,
         async () => {
-          for (const victim of names.slice(0, 4)) {
+          for (const victim of names) {
             const test = async (m: Meeting): Promise<void> => {
               await m.begin(names);
               m.sim.crash(m.of(victim));
@@ -202,7 +204,7 @@ describe('compact placement', () => {
           await Promise.all(
             'ABCDEFG'.split('').map(one => within(2_000).then(() => m.reload(one))),
           );
-          await m.expect('A:ABCD');
+          await m.expect('A:ABCDEF');
           await sim.sleep(2_000);
           await Promise.all(
             'BCDEFG'.split('').map(one => within(20_000).then(() => sim.close(m.of(one)))),
@@ -219,7 +221,7 @@ describe("the role 'host'", () => {
   for (const placement of ['auto', 'spread'] as const) {
     const options = { join: { ...JOIN, placement } };
     const isChief = (m: Meeting, name: string): boolean =>
-      m.owners.split(' ').every(one => one[0] === name && one.split(name).length === 4);
+      m.owners.split(' ').every(one => one[0] === name && one.split(name).length === 5);
 
     it(`has half of the cells, and keeps working when all others crash (${placement})`, () =>
       meet(async m => {
@@ -281,7 +283,7 @@ describe('the placement in effect', () => {
       await m.reload('Z');
       await m.expectRest();
       m.sim.close(m.of('Z'));
-      await m.expect('A:ABCD', LINGER_MS + 30_000);
+      await m.expect('A:ABCDEF', LINGER_MS + 30_000);
       await m.expectRest();
       await m.expectData('H');
       assert.deepEqual(traced, ['spread', 'compact']);
@@ -295,24 +297,24 @@ describe('the placement in effect', () => {
         await m.arrive('Z', { role: 'guest' });
         await m.sim.sleep(40_000);
         assert.equal(m.placements('HABCDEFZ'), 'compact');
-        assert.equal(m.owners, 'H:ABHH');
+        assert.equal(m.owners, 'H:ABCHHH');
         await m.expectRest();
       },
       { coreOf: olderCores('20463286', ({ profile }) => profile.browser === 'Z') },
     ));
 
-  it('is spread above the limit of members, and compact again below half of it', () =>
+  it('is spread above the limit of members, and compact again below three quarters of it', () =>
     meet(
       async m => {
         await m.begin('ABCDEFGHIJKL');
         assert.equal(m.placements('ABCDEFGHIJKL'), 'compact');
         await m.begin('M');
         assert.equal(m.placements('ABCDEFGHIJKLM'), 'spread');
-        for (const name of 'GHIJKLM') await m.of(name).leave();
+        for (const name of 'JKLM') await m.of(name).leave();
         await m.sim.sleep(60_000);
-        assert.equal(m.placements('ABCDEF'), 'spread');
-        await m.of('F').leave();
-        await m.expect('A:ABCD', 60_000);
+        assert.equal(m.placements('ABCDEFGHI'), 'spread');
+        await m.of('I').leave();
+        await m.expect('A:ABCDEF', 60_000);
       },
       { join: { ...JOIN, config: { compactMembersMax: 12 } } },
     ));
@@ -345,7 +347,7 @@ describe('the placement in effect', () => {
         await m.expectRest(180_000);
         assert.equal(m.placements('ABCDEFGHIJ'), 'spread');
         await Promise.all(more.splice(0, 50).map(key => m.of('J').delete(key)));
-        await m.expect('A:ABCD', 180_000);
+        await m.expect('A:ABCDEF', 180_000);
         await m.expectRest();
         await m.expectData('J');
       },

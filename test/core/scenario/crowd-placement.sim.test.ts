@@ -1,39 +1,17 @@
 import assert from 'node:assert/strict';
 import { REPLICA_CONFIG } from '../../../src/core/replication/replica-contract.ts';
-import { CROWD_MS } from '../../../src/core/replication/views/turnover.ts';
+import type { SimulatedJoinOptions } from '../../../src/simulation/index.ts';
 import { olderCores } from '../../support/older-core.ts';
 import { JOIN, NETWORK, type WorldOptions } from '../../support/world.ts';
 import { meet, type Meeting } from './meeting.ts';
 
-const { keepHalfMs } = REPLICA_CONFIG;
+const { returnMs } = REPLICA_CONFIG;
 
 /** The replicas must be on separate browsers again within these times. */
 const AFTER_CRASH_MS = 3_000;
 const AFTER_CLOSE_MS = 1_000;
 
 const OPTIONS: WorldOptions = { slotCount: 4, network: NETWORK };
-
-function isCrowd(m: Meeting): boolean {
-  return m.sim.livePeers.every(({ peer }) => peer?.roster.isCrowd);
-}
-
-/** Each leaver closes its tab, and one newcomer arrives after it. */
-async function replace(m: Meeting, leavers: string, newcomers: string): Promise<void> {
-  for (const [i, name] of leavers.split('').entries()) {
-    m.sim.close(m.of(name));
-    await m.sim.sleep(2_000);
-    await m.arrive(newcomers[i]!);
-    await m.sim.sleep(2_000);
-  }
-}
-
-/** A is the senior of a crowd, in which Y and Z have replaced two owners. The others are younger than A only. */
-async function beginCrowd(m: Meeting, others: string): Promise<void> {
-  await m.begin(`Axy${others}`);
-  await replace(m, 'xy', 'YZ');
-  await m.sim.sleep(5_000);
-  assert.ok(isCrowd(m));
-}
 
 /** Whether each cell of each slot is active, and in another live peer. */
 function isRepaired(m: Meeting): boolean {
@@ -47,70 +25,52 @@ function isRepaired(m: Meeting): boolean {
   });
 }
 
-describe('telling a crowd from a meeting', () => {
-  it('takes two replaced owners, and ends when no more are replaced', () =>
-    meet(async m => {
-      await m.begin('ABCD');
-      await replace(m, 'B', 'E');
-      await m.arrive('F');
-      assert.ok(!isCrowd(m));
+/** The founder A, and visitors who are still on probation. */
+async function beginWithVisitors(
+  m: Meeting,
+  names: string,
+  device: SimulatedJoinOptions = {},
+): Promise<void> {
+  await m.begin('A');
+  await m.arrive(names, { role: 'auto' }, device);
+  await m.sim.sleep(8_000);
+}
 
-      await replace(m, 'C', 'G');
-      assert.ok(isCrowd(m));
-
-      await m.sim.sleep(CROWD_MS - 120_000);
-      assert.ok(isCrowd(m));
-      await m.until(() => !isCrowd(m), 180_000);
-    }, OPTIONS));
-
-  it('stays a crowd when its only witness leaves', () =>
-    meet(async m => {
-      await beginCrowd(m, '');
-      m.sim.close(m.of('A'));
-      await m.sim.sleep(30_000);
-      assert.ok(isCrowd(m));
-    }, OPTIONS));
-
-  it('does not count owners that come back before a newcomer arrives', () =>
-    meet(async m => {
-      await m.begin('ABCDE');
-      for (const newcomer of 'FGH') {
-        m.sim.close(m.of('B'));
-        await m.sim.sleep(2_000);
-        await m.reload('B');
-        await m.sim.sleep(5_000);
-        await m.arrive(newcomer);
-      }
-      assert.ok(!isCrowd(m));
-    }, OPTIONS));
-
-  it("does not extend the senior's half for a few of many people", () =>
-    meet(async m => {
-      await m.begin('ABCDEFGHIJKLMN');
-      m.sim.close(m.of('B'));
-      await m.expect('A:AACD', 1_000);
-      await m.sim.sleep(keepHalfMs - 2_000);
-      m.sim.close(m.of('N'));
-      await m.expect('A:ACDE', 6_000);
-    }, OPTIONS));
-});
-
-describe('a crowd', () => {
+describe('a crowd with default options', () => {
   it('gives the senior no half, so that it may crash just after another owner has left', () =>
     meet(async m => {
-      await beginCrowd(m, 'BCD');
+      await m.begin('ABCDEFGH');
       m.sim.close(m.of('B'));
       await m.until(() => isRepaired(m), AFTER_CLOSE_MS);
-      assert.equal(m.owners, 'A:ACDY');
+      assert.equal(m.owners, 'A:ACDEFG');
 
       m.sim.crash(m.of('A'));
-      await m.expectData('Z');
+      await m.expectData('H');
+    }, OPTIONS));
+
+  it('outlives the crash of its senior together with another owner', () =>
+    meet(async m => {
+      await m.begin('ABCDEFGH');
+      for (const name of 'AB') m.sim.crash(m.of(name));
+      await m.expectData('H');
+    }, OPTIONS));
+
+  it('lets newcomers make up for those who leave', () =>
+    meet(async m => {
+      await m.begin('ABCDEF');
+      for (const [leaver, newcomer] of ['BG', 'CH', 'DI', 'EJ']) {
+        m.sim.close(m.of(leaver!));
+        await m.sim.sleep(700);
+        assert.doesNotMatch(m.owners, /AA/);
+        await m.arrive(newcomer!);
+        await m.sim.sleep(700);
+      }
     }, OPTIONS));
 
   for (const victim of 'ABCD') {
     it(`refills the cells of the crashed owner ${victim} without asking it for a copy`, () =>
       meet(async m => {
-        await beginCrowd(m, 'BCDEFGHIJK');
+        await m.begin('ABCDEFGHIJKLM');
         m.sim.crash(m.of(victim));
         await m.until(() => isRepaired(m), AFTER_CRASH_MS);
       }, OPTIONS));
@@ -118,79 +78,101 @@ describe('a crowd', () => {
 
   it('lets a host keep its half', () =>
     meet(async m => {
-      await beginCrowd(m, 'BCD');
+      await m.begin('ABCDEF');
       await m.arrive('H', { role: 'host' });
-      await m.expect('H:ABHH');
+      await m.expect('H:ABCHHH');
       m.sim.crash(m.of('A'));
-      await m.expect('H:BCHH');
+      await m.expect('H:BCDHHH');
       await m.expectRest();
     }, OPTIONS));
 
   it('lets its oldest member go on when all others close their tabs', () =>
     meet(async m => {
-      await beginCrowd(m, 'BCD');
-      for (const name of 'BCDYZ') {
+      await m.begin('ABCDEF');
+      for (const name of 'BCDEF') {
         m.sim.close(m.of(name));
         await m.sim.sleep(1_000);
       }
       await m.expectData('A');
     }, OPTIONS));
 
-  it('gives the senior half again when it disperses, so that all others may vanish together', () =>
+  it('gives the senior half when it runs out, so that all others may vanish together', () =>
     meet(async m => {
-      await beginCrowd(m, 'BCDE');
-      for (const name of 'ZYB') m.sim.close(m.of(name));
-      await m.expect('A:AACD', 1_000);
+      await m.begin('ABCDEFGH');
+      for (const name of 'HGB') m.sim.close(m.of(name));
+      await m.expect('A:AAACDE', 2_000);
       await m.sim.sleep(1_000);
 
-      for (const name of 'CDE') m.sim.crash(m.of(name));
-      await m.expect('A:AAAA');
+      for (const name of 'CDEF') m.sim.crash(m.of(name));
+      await m.expect('A:AAAAAA');
       await m.expectData('A');
     }, OPTIONS));
 
   it('passes a spare cell to a newcomer without waiting for a quiet moment', () =>
     meet(async m => {
-      await beginCrowd(m, '');
-      assert.equal(m.owners, 'A:AYYZ');
-      await m.arrive('B');
-      await m.expect('A:ABYZ', 1_200);
+      await m.begin('ABCDE');
+      assert.equal(m.owners, 'A:ABBCDE');
+      await m.arrive('F');
+      await m.expect('A:ABCDEF', 1_200);
     }, OPTIONS));
 });
 
-describe('the lone member of a crowd', () => {
-  /** Leaves A with three visitors, who stay on probation. */
-  async function leaveAlone(m: Meeting): Promise<void> {
-    await beginCrowd(m, '');
-    await m.arrive('pqr', { role: 'auto' });
-    for (const name of 'YZ') {
-      m.sim.close(m.of(name));
-      await m.sim.sleep(7_000);
-    }
-  }
-
-  it('has one cell, and may crash', () =>
+describe('a lone member', () => {
+  it('keeps half among four browsers, and outlasts visitors who vanish together', () =>
     meet(async m => {
-      await leaveAlone(m);
-      assert.equal(m.owners, 'A:Apqr');
+      await beginWithVisitors(m, 'pqr');
+      assert.equal(m.owners, 'A:AAApqr');
+      for (const name of 'pqr') m.sim.crash(m.of(name));
+      await m.expectData('A');
+    }, OPTIONS));
+
+  it('has no half among five browsers, and may crash', () =>
+    meet(async m => {
+      await beginWithVisitors(m, 'pqrs');
+      assert.equal(m.owners, 'A:AApqrs');
       m.sim.crash(m.of('A'));
-      await m.expectData('r');
+      await m.expectData('s');
+    }, OPTIONS));
+
+  it('keeps half among phones, and outlasts all of them', () =>
+    meet(async m => {
+      await beginWithVisitors(m, 'pqrstuvw', { isPhone: true });
+      assert.equal(m.owners, 'A:AAApqr');
+      for (const name of 'pqrstuvw') m.sim.crash(m.of(name));
+      await m.expectData('A');
+    }, OPTIONS));
+
+  it('shares that half with a second computer', () =>
+    meet(async m => {
+      await m.arrive('B');
+      await beginWithVisitors(m, 'pqrstuvw', { isPhone: true });
+      assert.equal(m.owners, 'B:AABpqr');
+      for (const name of 'pqrstuvw') m.sim.crash(m.of(name));
+      await m.expectData('A');
+    }, OPTIONS));
+
+  it('gives that half up for a visitor on a computer, even one with Firefox', () =>
+    meet(async m => {
+      await beginWithVisitors(m, 'pqrstuvw', { isPhone: true });
+      await m.arrive('x', { role: 'auto' }, { isReliable: false });
+      await m.expect('A:Apqrst', 8_000);
+      await m.expectRest(15_000);
     }, OPTIONS));
 
   it('takes only the vacant cell when it follows another one', () =>
     meet(async m => {
-      await leaveAlone(m);
-      const [epoch] = m.epochs;
+      await beginWithVisitors(m, 'pqrst');
       await m.arrive('B');
-      await m.sim.sleep(1_000);
+      const [epoch] = m.epochs;
       m.sim.close(m.of('A'));
       while (!m.owners.includes('B') || m.epochs.includes(epoch!)) await m.sim.sleep(10);
       assert.doesNotMatch(m.owners, /BB/);
-      await m.expect('B:Bpqr');
+      await m.expect('B:Bpqrst');
     }, OPTIONS));
 
   for (const [older, role] of [
     ['an owner', 'p'],
-    ['a candidate', 'r'],
+    ['a candidate', 'u'],
     ['a guest', 'g'],
   ]) {
     const coreOf = olderCores('20463286', ({ profile }) => profile.browser === role);
@@ -198,9 +180,9 @@ describe('the lone member of a crowd', () => {
     it(`gives up its half while ${older} runs release 0.9.0, and no cell moves back and forth`, () =>
       meet(
         async m => {
-          await leaveAlone(m);
+          await beginWithVisitors(m, 'pqrstu');
           await m.arrive('g', { role: 'guest' });
-          await m.expect('A:Apqr', 5_000);
+          await m.expect('A:Apqrst', 5_000);
           await m.sim.sleep(3_000);
           await m.expectRest(15_000);
         },
@@ -209,66 +191,36 @@ describe('the lone member of a crowd', () => {
   }
 });
 
-describe('a crowd above the limit of members for a meeting', () => {
-  const join = { ...JOIN, config: { compactMembersMax: 8 } };
-
-  it('becomes compact once it is seen as a crowd, because each spread slot can be lost by itself', () =>
-    meet(
-      async m => {
-        await m.begin('ABCDEFGHIJK');
-        assert.equal(m.placements('ABCDEFGHIJK'), 'spread');
-
-        await replace(m, 'BCDE', 'WXYZ');
-        await m.until(() => m.placements('AFGHIJKWXYZ') === 'compact', 30_000);
-        await m.expectData('Z');
-      },
-      { ...OPTIONS, slotCount: 16, join },
-    ));
-
-  it('stays compact beside a tab of release 0.9.0', () =>
-    meet(
-      async m => {
-        await beginCrowd(m, 'BCD');
-        await m.begin('EFGHI');
-        assert.equal(m.placements('ABCDEFGHIYZ'), 'compact');
-
-        await m.begin('o');
-        assert.equal(m.placements('ABCDEFGHIYZo'), 'compact');
-      },
-      {
-        ...OPTIONS,
-        join,
-        coreOf: olderCores('20463286', ({ profile }) => profile.browser === 'o'),
-      },
-    ));
-});
-
 describe('a crowd that has outgrown compact placement', () => {
-  const others = 'BCDEFGHIJKLMNOPQRSTUVWX';
-  const join = { ...JOIN, config: { compactMembersMax: (others.length + 3) / 2 } };
+  const names = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ';
+  const join = { ...JOIN, config: { compactMembersMax: names.length } };
 
   /** Returns the names of the owners of a slot, the senior last. */
   async function spread(m: Meeting): Promise<string[]> {
-    await beginCrowd(m, others.slice(0, 8));
-    await m.begin(others.slice(8));
-    assert.equal(m.placements('AZX'), 'compact');
+    await m.begin(names);
+    assert.equal(m.placements('AZ'), 'compact');
 
     await m.arrive('z');
     await m.sim.sleep(30_000);
     assert.equal(m.placements('AZz'), 'spread');
 
     const { owners, since } = m.views[0]!;
-    const nameOf = (id: string) => `A${others}YZz`.split('').find(one => m.of(one).id === id)!;
+    const nameOf = (id: string) => `${names}z`.split('').find(one => m.of(one).id === id)!;
     const sinceOf = (id: string) => since[owners.indexOf(id)]!;
     return owners.toSorted((a, b) => sinceOf(b) - sinceOf(a)).map(nameOf);
   }
 
-  it('refills the cells of an owner as quickly as before', () =>
+  it('moves nothing for a reload, and refills the cells of an owner that has closed or crashed', () =>
     meet(
       async m => {
         const [first, second] = await spread(m);
+        const { epochs } = m;
+        await m.reload(first!);
+        await m.sim.sleep(15_000);
+        assert.deepEqual(m.epochs, epochs);
+
         m.sim.close(m.of(first!));
-        await m.until(() => isRepaired(m), AFTER_CLOSE_MS);
+        await m.until(() => isRepaired(m), returnMs + AFTER_CRASH_MS);
 
         await m.sim.sleep(15_000);
         m.sim.crash(m.of(second!));
@@ -277,7 +229,7 @@ describe('a crowd that has outgrown compact placement', () => {
       { ...OPTIONS, join },
     ));
 
-  it('goes on when the senior of a slot and another owner close their tabs together', () =>
+  it('goes on when the senior of a slot and two other owners close their tabs together', () =>
     meet(
       async m => {
         const owners = await spread(m);
@@ -290,7 +242,7 @@ describe('a crowd that has outgrown compact placement', () => {
           }
         }
 
-        for (const name of owners.slice(2)) m.sim.close(m.of(name));
+        for (const name of owners.slice(3)) m.sim.close(m.of(name));
         await m.sim.sleep(10_000);
         await m.expectData(owners[0]!);
       },

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { seniorOf, type View } from '../../../src/core/replication/views/view.ts';
 import type { JoinOptions, Tabring } from '../../../src/index.ts';
+import type { SimulatedJoinOptions } from '../../../src/simulation/index.ts';
 import { World, type WorldOptions } from '../../support/world.ts';
 
 export const KEYS = Array.from({ length: 24 }, (_, i) => `k${i}`);
@@ -13,12 +14,13 @@ export class Meeting extends World {
     return this.#rings.get(name)!;
   }
 
-  async arrive(names: string, options: Partial<JoinOptions> = {}, clockOffsetMs = 0) {
+  async arrive(
+    names: string,
+    options: Partial<JoinOptions> = {},
+    device: SimulatedJoinOptions = {},
+  ) {
     for (const browser of names) {
-      const ring = await this.sim.join(
-        { ...this.joinOptions, ...options },
-        { browser, clockOffsetMs },
-      );
+      const ring = await this.sim.join({ ...this.joinOptions, ...options }, { ...device, browser });
       this.#rings.set(browser, ring);
       await this.sim.sleep(200);
     }

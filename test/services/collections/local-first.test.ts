@@ -15,13 +15,13 @@ const LOCAL_FIRST = { localFirst: true } as const;
 /** Longer than a read waits for a majority. */
 const WAIT_MS = 70_000;
 
-/** Five browsers have three shifts. The first four hold the replicas, and the last one a standby copy. */
+/** Seven browsers have three shifts. The first six hold the replicas, and the last one a standby copy. */
 function withShifts(
   test: (world: World, rings: readonly Tabring[]) => Promise<void>,
 ): Promise<void> {
   const world = new World({ network: NETWORK });
   return world.sim.drive(async () => {
-    const rings = await world.joinAll(5);
+    const rings = await world.joinAll(7);
     await fill(open(rings[0]), 3);
     await world.sim.sleep(60_000);
     expect(rings.map(ring => ring.snapshot().standby?.isCurrent).at(-1)).to.equal(true);
@@ -54,7 +54,7 @@ function reportsOf(
 describe('localFirst', () => {
   for (const [copy, index] of [
     ['replica', 1],
-    ['standby copy', 4],
+    ['standby copy', 6],
   ] as const) {
     it(`shows the ${copy} of a browser that returns alone, and confirmed rows with a majority`, () =>
       withShifts(async (world, rings) => {

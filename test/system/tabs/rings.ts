@@ -128,6 +128,13 @@ function isRing(places: readonly Place[], isServing: boolean): boolean {
   });
 }
 
+/** Waits until the tab owns this share of all cells. Their number depends on the founder's release and options. */
+export async function untilShare(tab: Tab, share: number): Promise<void> {
+  const degreeOf = (): number => window.ring?.snapshot().replicas.degree ?? 0;
+  await tab.waitFor(degreeOf, { what: `${tab.name} has joined` });
+  await untilCells(tab, share * (await tab.evaluate(degreeOf)) * 1_024);
+}
+
 /** Waits until the tab owns this many cells, all of them active. */
 export async function untilCells(tab: Tab, count: number): Promise<void> {
   await tab.waitFor(

@@ -17,12 +17,15 @@ const VISIT_MS = 30_000;
 const PROBATION_MS = 7_500;
 const TURNOVER_MS = 45_000;
 
-/** The time for each repair while the page becomes a crowd. */
-const STEP_MS = 3_000;
-const REPLACEMENT_COUNT_MAX = 8;
+/** The time between the first arrivals and the turnover. The visitors are still on probation then. */
+const GATHER_MS = 3_000;
 
 /** The time after the last departure in which the data must be available again. */
 const HEAL_MS = 15_000;
+
+/** After that, the senior's half ends and the last cells move. Then no view may change for `REST_MS`. */
+const SETTLE_MS = 15_000;
+const REST_MS = 15_000;
 
 /** The mean pause between two transactions of one person. */
 const PAUSE_MS = 3_000;
@@ -45,7 +48,6 @@ class TurnoverStorm extends Storm {
     ownerCloses: 0,
     /** Those of them that had the older core. */
     olderOwners: 0,
-    crowds: 0,
     blocks: 0,
   };
   readonly #random: Random;
@@ -63,7 +65,7 @@ class TurnoverStorm extends Storm {
   constructor(seed: number, { hasOlder = false }: TurnoverOptions) {
     const isOlder = (tab: SimulatedPeer): boolean => hasOlder && tab.number % 2 === 0;
     super(seed, {
-      degree: seed % 2 === 0 ? 6 : 4,
+      degree: seed % 4 === 1 ? 4 : 6,
       slotCount: 2,
       network: CROWD_NETWORK,
       config: { probationMs: PROBATION_MS },
@@ -93,7 +95,7 @@ class TurnoverStorm extends Storm {
       depart: (tab, how) => this.#depart(tab, how),
     });
 
-    await this.#becomeCrowd();
+    await this.#gather();
     visits.start(sim.livePeers);
     await this.#watchMajority(TURNOVER_MS);
 
@@ -102,6 +104,7 @@ class TurnoverStorm extends Storm {
     await this.#watchMajority(HEAL_MS);
     await this.untilCallsEnd();
 
+    await this.#checkRest();
     await this.#checkLastCalls();
     this.#checkFailures();
   }
@@ -113,27 +116,13 @@ class TurnoverStorm extends Storm {
     return this.result(this.counts);
   }
 
-  /** Replaces the oldest browser until the ring sees a crowd. Transactions already run meanwhile. */
-  async #becomeCrowd(): Promise<void> {
-    const { sim } = this;
+  /** The first people arrive, and the replicas spread. Transactions already run meanwhile. */
+  async #gather(): Promise<void> {
     for (let i = 0; i < SIZE; i++) {
-      sim.addPeer();
-      await sim.sleep(500);
+      this.sim.addPeer();
+      await this.sim.sleep(500);
     }
-    await sim.sleep(PROBATION_MS + STEP_MS);
-
-    for (let i = 0; i < REPLACEMENT_COUNT_MAX; i++) {
-      this.#depart(sim.livePeers[0]!, 'close');
-      await sim.sleep(STEP_MS);
-      sim.addPeer();
-      await sim.sleep(STEP_MS);
-
-      if (sim.members.some(({ peer }) => peer?.roster.own.traits.seesCrowd)) {
-        this.counts.crowds = 1;
-        return;
-      }
-    }
-    this.report(`the ring saw no crowd after ${REPLACEMENT_COUNT_MAX} replacements`);
+    await this.sim.sleep(GATHER_MS);
   }
 
   #depart(tab: SimulatedPeer, how: Departure): void {
@@ -200,6 +189,18 @@ class TurnoverStorm extends Storm {
     });
   }
 
+  /** Once nobody comes or goes, the views must stop changing. Hosts that undo each other's moves would go on for ever. */
+  async #checkRest(): Promise<void> {
+    const epochs = (): string =>
+      [...this.#replicas.slots].map(slot => this.#replicas.newestView(slot)!.epoch).join();
+
+    await this.sim.sleep(SETTLE_MS);
+    const before = epochs();
+    await this.sim.sleep(REST_MS);
+    if (epochs() !== before)
+      this.report(`the views change at rest: epochs ${before}, then ${epochs()}`);
+  }
+
   /** Everybody who is left appends to all lists, which also shows the checker their final state. */
   async #checkLastCalls(): Promise<void> {
     const steps = [...this.#keys].map(key => ({ type: 'append', key }) as const);
@@ -238,7 +239,7 @@ function outcomeOf(error: unknown): 'aborted' | 'unknown' {
   throw error;
 }
 
-/** Odd seeds have four replicas, and even seeds six. */
+/** Every fourth seed has four replicas, as a network that an earlier release has founded. */
 export async function runStorm(seed: number, options: TurnoverOptions = {}): Promise<StormReport> {
   const storm = new TurnoverStorm(seed, options);
   await storm.phase(() => storm.run(), 600_000);

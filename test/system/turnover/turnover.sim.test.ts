@@ -1,12 +1,10 @@
 import { expect } from 'chai';
 import { isLong, seedsTo } from '../../support/scale.ts';
-import { allowWarning } from '../../support/warnings.ts';
 import { runStorm } from './storm.ts';
 
 /* More seeds: `npm run sim -- turnover --count 100`, also with `--older`. */
 describe('transactions in a crowd', function () {
   this.timeout(120_000);
-  allowWarning(/people keep coming and going/);
 
   for (const seed of isLong ? seedsTo(10) : [2]) {
     it(`are strictly serializable, and succeed while a majority lives (seed ${seed})`, async () => {

@@ -8,10 +8,11 @@ import { FIRST_SLOT, HandmadeReplicas, slotRecord, viewOf } from '../handmade-re
 
 const view = viewOf(3, 'A B B', [1, 2, 3]);
 
+/** X is a second tab of B's browser, so a move between them only improves the balance. */
 const cardOf = (peer: string) =>
   ({
     ref: { peer, incarnation: 1, position: 0 },
-    traits: { browser: peer, sinceMs: 0, role: 'member', isReliable: true },
+    traits: { browser: peer === 'X' ? 'B' : peer, sinceMs: 0, role: 'member', isReliable: true },
   }) as Card;
 
 /** The planner of X, which hosts these replicas of slot 0. It believes that all owners are present. */

@@ -5,7 +5,7 @@ import type { Collection } from '../../../../src/services/collections/index.ts';
 import { OLD, withRelease } from '../../releases/page.ts';
 import { NO_GRACE, type Tab } from '../harness.ts';
 import type {} from '../pages/collections.ts';
-import { untilCells } from '../rings.ts';
+import { untilShare } from '../rings.ts';
 
 /*
  * Goal: a tab of the last release and today's merge by their changes, whichever of them has continued. Method: Ann takes
@@ -14,9 +14,6 @@ import { untilCells } from '../rings.ts';
 
 const RELEASED = `${OLD}?wait`;
 const TODAY = '/test/system/tabs/pages/collections.html';
-
-/** 1,024 slots with four replicas each. */
-const CELL_COUNT = 4_096;
 
 /** Networks look for each other at intervals, so a reunion takes up to half a minute. */
 const REUNION_MS = 60_000;
@@ -85,10 +82,10 @@ describe('a continuation merges', { concurrency: 2 }, () => {
         let ann = await start(anns);
         await ann.evaluate(fill);
         let bob = await start(bobs);
-        for (const tab of [ann, bob]) await untilCells(tab, CELL_COUNT / 2);
+        for (const tab of [ann, bob]) await untilShare(tab, 1 / 2);
 
         await bob.kill();
-        await untilCells(ann, CELL_COUNT);
+        await untilShare(ann, 1);
         await ann.evaluate(editAsAnn);
         await ann.kill();
 

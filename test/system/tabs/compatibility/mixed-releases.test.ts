@@ -19,7 +19,7 @@ import {
 
 const KINDS = [OLD, ringPath()] as const;
 
-/** 1,024 slots with four replicas each. */
+/** An old tab founds the network, so it has 1,024 slots with four replicas each. */
 const CELL_COUNT = 4_096;
 
 /** How often a tab is closed or killed, and another one of its kind opened. */

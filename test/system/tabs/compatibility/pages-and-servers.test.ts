@@ -10,7 +10,7 @@ import type { Attachment, Collection } from '../../../../src/services/collection
 import { temporaryFolder } from '../../../support/runner/built.ts';
 import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/collections.ts';
-import { get, idsOf, put, untilCells } from '../rings.ts';
+import { get, idsOf, put, untilShare } from '../rings.ts';
 import { openAlbum, type Album } from '../../releases/album.ts';
 import { openHome, type Home } from '../../releases/home.ts';
 import { OLD, releasedPage } from '../../releases/page.ts';
@@ -22,8 +22,6 @@ const RELEASED = `${OLD}?wait`;
 const TODAY = '/test/system/tabs/pages/as-released.html';
 const SECRET = 'a made-up secret for a test';
 
-/** Half of 1,024 slots with four replicas each. */
-const HALF_OF_CELLS = 2_048;
 const ADDITION_COUNT = 5;
 
 /** A transaction of more than 256 items is large. */
@@ -175,7 +173,7 @@ describe('the last release and today’s', () => {
     await put(founder, 'greeting', 'from the founder');
     await joiner.evaluate(join, network);
     // From here on, a commit needs the votes of both releases.
-    for (const tab of tabs) await untilCells(tab, HALF_OF_CELLS);
+    for (const tab of tabs) await untilShare(tab, 1 / 2);
     assert.equal(await get(joiner, 'greeting'), 'from the founder');
     await Promise.all(tabs.map(tab => tab.evaluate(add, ADDITION_COUNT)));
     for (const tab of tabs) assert.equal(await get(tab, 'count'), 2 * ADDITION_COUNT);

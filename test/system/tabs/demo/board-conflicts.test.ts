@@ -84,7 +84,7 @@ describe('two people who edit the task board on different days', () => {
         // A browser can only work alone once it has its half of the replicas.
         await tab.waitFor(() => {
           const { replicas } = document.querySelector('ring-status')!.ring!.snapshot();
-          return replicas.activeCells === 2_048 && replicas.learningCells === 0;
+          return replicas.activeCells === 512 * replicas.degree && replicas.learningCells === 0;
         });
       }
       await bob.leave();

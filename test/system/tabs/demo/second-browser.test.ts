@@ -22,7 +22,8 @@ async function returnAlone(
   for (const tab of [first, second]) {
     await tab.waitFor(() => {
       const replicas = document.querySelector('tab-ring')?.ring?.snapshot().replicas;
-      return replicas?.activeCells === 2_048 && replicas.learningCells === 0;
+      if (!replicas?.activeCells) return false;
+      return replicas.activeCells === 512 * replicas.degree && replicas.learningCells === 0;
     });
   }
   await first.close();

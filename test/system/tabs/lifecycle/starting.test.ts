@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NO_GRACE, withBrowser, type Tab } from '../harness.ts';
-import { get, openPeer, put, ringPath, untilCells, untilJoined, withServer } from '../rings.ts';
+import { get, openPeer, put, ringPath, untilShare, untilJoined, withServer } from '../rings.ts';
 
 /* How a page with default options gets its data back: after Back, a dialog, or while other pages are silent. */
 
@@ -79,7 +79,7 @@ describe('a new device', { concurrency: 2 }, () => {
       );
       assert.equal((await Promise.all([join(bob), annReturns]))[0], 'booked');
 
-      await untilCells(bob, 2_048);
+      await untilShare(bob, 1 / 2);
       await bob.kill();
       await ann.waitFor(() => window.ring!.status === 'isolated');
       assert.equal(await join(cy), 'booked');
@@ -126,9 +126,9 @@ describe('a browser with a majority', () => {
       const first = await openPeer(browser, withServer(lab));
       await put(first, 'room', 'booked');
       const bob = await openPeer(browser, withServer(lab), await browser.newContext());
-      await untilCells(bob, 2_048);
+      await untilShare(bob, 1 / 2);
       const wake = await openDialog(bob);
-      await untilCells(first, 4_096);
+      await untilShare(first, 1);
       await first.page.reload();
       await untilJoined(first);
       assert.equal(await get(first, 'room'), 'booked');

@@ -19,7 +19,7 @@ const inLesson = (tabCount: number, test: (lesson: Lesson) => Promise<void>) => 
     const tabs: Tab[] = [];
     while (tabs.length < tabCount) tabs.push(await openPeer(desk, { ...options, role: 'host' }));
     const pupil = await openPeer(laptop, options);
-    await pupil.waitFor(() => window.ring!.snapshot().replicas.activeCells === 2_048, {
+    await pupil.waitFor(() => window.ring!.snapshot().replicas.activeCells === 3_072, {
       what: 'the pupil owns half of the cells',
       timeoutMs: 60_000,
     });

@@ -50,7 +50,7 @@ describe('who is left when the others vanish without a word', () => {
           for (const tab of [one, other]) {
             await tab.waitFor(() => {
               const { activeCells, learningCells } = window.ring!.snapshot().replicas;
-              return activeCells === 2_048 && learningCells === 0;
+              return activeCells === 3_072 && learningCells === 0;
             });
           }
           await put(one, 'shared', 'before');

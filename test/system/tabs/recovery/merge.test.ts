@@ -107,10 +107,10 @@ describe('two groups of real tabs that are cut off from each other', () => {
   it('work on as a ring each, and find each other and merge when the cut is over', () =>
     withBrowser({}, async browser => {
       // Spread placement gives each group the majority of some keys. The tabs join one after the other, so that each
-      // halves the widest range.
+      // halves the widest range. With four replicas that gives each of the eight the same number of cells.
       const tabs: Tab[] = [];
       while (tabs.length < 8) {
-        tabs.push(await openJoined(browser, `${PAGE}&placement=spread`));
+        tabs.push(await openJoined(browser, `${PAGE}&placement=spread&replicationDegree=4`));
         await untilPerfect(tabs);
       }
       await untilPerfect(tabs);

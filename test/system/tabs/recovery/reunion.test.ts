@@ -5,7 +5,7 @@ import type { Collection } from '../../../../src/services/collections/index.ts';
 import { long } from '../../../support/scale.ts';
 import { NO_GRACE, withLab, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/collections.ts';
-import { untilCells, withServer } from '../rings.ts';
+import { untilShare, withServer } from '../rings.ts';
 
 type Row = Record<string, string | number>;
 
@@ -56,7 +56,7 @@ describe('two real browsers that have worked apart', () => {
         await window.venue.events.insertAll([{ id: 'fair' }, { id: 'ball' }]);
         await window.venue.slots.insert({ id: 'setup', event: 'fair', from: 1, to: 2 });
       });
-      for (const tab of [first, await arrive('bob')]) await untilCells(tab, 2_048);
+      for (const tab of [first, await arrive('bob')]) await untilShare(tab, 1 / 2);
       for (const who of ['bob', 'ann']) await browsers.get(who)?.close();
 
       await workAlone('ann', async () => {

@@ -25,10 +25,10 @@ describe('two browsers, of which the junior is killed', () => {
       const senior = await openPeer(here, withServer(lab));
       const junior = await openPeer(there, withServer(lab));
       await untilPerfect([senior, junior]);
-      for (const tab of [senior, junior]) await owns(tab, 2_048);
+      for (const tab of [senior, junior]) await owns(tab, 3_072);
       await put(junior, 'shared', 'before');
       await there.kill();
-      await owns(senior, 4_096);
+      await owns(senior, 6_144);
       assert.equal(await get(senior, 'shared'), 'before');
       await put(senior, 'shared', 'after');
       assert.equal(await get(senior, 'shared'), 'after');
@@ -43,7 +43,7 @@ describe('two browsers, of which the junior falls silent', () => {
       const [here, there] = [await lab.launch(), await lab.launch()];
       const senior = await openPeer(here, withServer(lab));
       const junior = await openPeer(there, withServer(lab));
-      for (const tab of [senior, junior]) await owns(tab, 2_048);
+      for (const tab of [senior, junior]) await owns(tab, 3_072);
       await put(junior, 'shared', 'before');
       const incarnation = () => senior.evaluate(() => window.ring!.snapshot().self?.incarnation);
       const before = await incarnation();
@@ -51,7 +51,7 @@ describe('two browsers, of which the junior falls silent', () => {
       const pids = await there.rendererPids();
       for (const pid of pids) process.kill(pid, 'SIGSTOP');
       try {
-        await owns(senior, 4_096);
+        await owns(senior, 6_144);
         await put(senior, 'shared', 'after');
         await sleep(8_000); // It has looked for other rings by then.
         assert.equal(await incarnation(), before);

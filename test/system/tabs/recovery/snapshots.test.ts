@@ -7,7 +7,7 @@ import { OLD, releasedPage } from '../../releases/page.ts';
 import { button } from '../controls.ts';
 import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/snapshots.ts';
-import { get, idOf, openJoined, put, untilCells, untilShown } from '../rings.ts';
+import { get, idOf, openJoined, put, untilShare, untilShown } from '../rings.ts';
 
 const PAGE = '/test/system/tabs/pages/snapshots.html';
 
@@ -105,12 +105,12 @@ describe('snapshots in real browsers', () => {
       await put(current, 'large', LARGE);
       const file = await backUp(current);
       const old = await open(OLD);
-      await untilCells(old, 2_048);
+      await untilShare(old, 1 / 2);
       await put(old, 'later', 'lost');
       // It has replicas of its own. Its peer is adopted, so that one page runs two peers of the former network.
       const spread = address(PAGE, { placement: 'spread' });
       const sibling = await openJoined(browser, spread, current.page.context());
-      await untilCells(sibling, 1_024);
+      await sibling.waitFor(() => window.ring!.snapshot().replicas.activeCells >= 1_024);
       await sibling.close();
       const { tab, lineage } = await replace(file);
       await untilRestored([old, current, tab], lineage);

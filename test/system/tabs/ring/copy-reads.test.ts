@@ -38,7 +38,7 @@ describe('transactions in a browser with a standby copy', () => {
       const options = { ...withServer(lab), role: 'member' };
       const browser = await lab.launch();
       const owners: Tab[] = [];
-      while (owners.length < 4) {
+      while (owners.length < 6) {
         owners.push(await openPeer(browser, options, await browser.newContext()));
       }
       const context = await browser.newContext();

@@ -100,10 +100,10 @@ async function untilSeparate(tabs: readonly Tab[]): Promise<void> {
   assert.ok(isSeparate(counts), `the replicas are not on separate browsers: ${counts.join()}`);
 }
 
-describe('a crowd of real browsers with six replicas', () => {
+describe('a crowd of real browsers', () => {
   it('keeps the total of its accounts, and the last people can write', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {
-      const options = { ...withServer(lab), replicationDegree: String(DEGREE), role: CROWD.role };
+      const options = { ...withServer(lab), role: CROWD.role };
       const people: Tab[] = [];
       const arrive = async (): Promise<void> => {
         const tab = await openPeer(browser, options, await browser.newContext());

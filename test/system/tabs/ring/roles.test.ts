@@ -1,7 +1,16 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { withBrowser, type Tab } from '../harness.ts';
-import { get, openPeer, put, ringPath, untilCells, untilJoined, withServer } from '../rings.ts';
+import {
+  get,
+  openPeer,
+  put,
+  ringPath,
+  untilCells,
+  untilShare,
+  untilJoined,
+  withServer,
+} from '../rings.ts';
 
 const roleOf = (tab: Tab): Promise<unknown> =>
   tab.evaluate(() => [window.ring!.role, window.ring!.snapshot().role]);
@@ -23,7 +32,7 @@ describe('roles of real tabs', () => {
       assert.equal(await get(guest, 'greeting'), 'hello');
       await put(guest, 'reply', 'hi');
       const visitor = await open('auto');
-      await untilCells(visitor, 2_048);
+      await untilShare(visitor, 1 / 2);
       await untilCells(guest, 0);
       await founder.page.reload();
       await untilJoined(founder);
@@ -34,13 +43,13 @@ describe('roles of real tabs', () => {
       ]);
 
       await guest.evaluate(() => window.ring!.setRole('always-on'));
-      await untilCells(guest, 3_072);
-      await untilCells(founder, 1_024);
+      await untilCells(guest, 4_096);
+      await untilCells(founder, 2_048);
       await untilCells(visitor, 0);
       const owners = await visitor.evaluate(async () =>
         (await window.ring!.replicas('reply')).map(({ state }) => state),
       );
-      assert.deepEqual(owners, Array(4).fill('active'));
+      assert.deepEqual(owners, Array(6).fill('active'));
       await Promise.all([founder.kill(), visitor.kill()]);
       assert.equal(await get(guest, 'reply'), 'hi');
       const refusal = await guest.evaluate(() => {

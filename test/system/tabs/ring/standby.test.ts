@@ -20,7 +20,7 @@ describe('the standby copy of a member that is no owner', () => {
       const options = { ...withServer(lab), role: 'member' };
       const [there, here] = [await lab.launch(), await lab.launch({ profile: true })];
       const owners: Tab[] = [];
-      while (owners.length < 4) {
+      while (owners.length < 6) {
         owners.push(await openPeer(there, options, await there.newContext()));
       }
       await put(owners[0]!, 'kept', 'value');

@@ -13,7 +13,7 @@ import {
   openRing,
   put,
   ringPath,
-  untilCells,
+  untilShare,
   untilPerfect,
   withServer,
 } from '../rings.ts';
@@ -106,7 +106,7 @@ describe('Tabring.forget', () => {
         const tabs = await holderFirst(await openRing(browser, 3, withServer(lab)));
         const other = await openPeer(browser, withServer(lab), await browser.newContext());
         await untilPerfect([other, ...tabs]);
-        await untilCells(other, 2_048);
+        await untilShare(other, 1 / 2);
         const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
         for (const key of keys) await put(other, key, key);
         await (closed === 'holder' ? tabs.shift() : tabs.pop())!.kill();
