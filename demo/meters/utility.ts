@@ -57,7 +57,8 @@ export class Utility {
       listeners.onReading();
       return this.#meter(message, tx);
     };
-    this.readings.transact(meter, { signal });
+    // The page lists the dead letters of broken readings, so they need no report.
+    this.readings.transact(meter, { signal, onFailure: () => {} });
     this.bills.transact(({ key, body }, tx) => add(tx, `billed/${key}`, body), { signal });
     log.transact(({ body }, tx) => record(tx, body), { signal });
     // `work` is for effects that a transaction cannot undo. After a crash they may be repeated.

@@ -2,7 +2,7 @@ import { BY_LIBRARY } from '../api/lifecycle/open-writes.ts';
 import type { Transaction, TransactionOptions } from '../index.ts';
 import { isVaultFull } from './errors.ts';
 
-export { committedVersions } from '../api/data/last-steps.ts';
+export { committedVersions, renewals } from '../api/data/last-steps.ts';
 export { checkNesting } from '../api/data/nesting.ts';
 export { reportOnce, reportOutsideWrite } from '../api/data/outside-calls.ts';
 export { isInTransaction, Scope } from '../api/data/transaction-scope.ts';

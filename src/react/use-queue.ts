@@ -37,7 +37,7 @@ export function useConsumer<T>(
   options: ConsumerOptions<T>,
 ): ResourceState<Consumer> {
   const latest = useLatest(options);
-  const { concurrency, onError, priority, signal, timeoutMs } = options;
+  const { concurrency, onError, onFailure, priority, signal, timeoutMs } = options;
   const method = 'work' in options ? 'work' : 'transact';
   const open = (from: Queue<T>, closed: AbortSignal): Consumer => {
     // A closed consumer that finishes its batch must not get the handler of another queue.
@@ -52,10 +52,19 @@ export function useConsumer<T>(
     };
     return from[method](handler, {
       ...options,
-      onFailure: (error, message) => current().onFailure?.(error, message),
+      ...(onFailure && { onFailure: (error, message) => current().onFailure?.(error, message) }),
       ...(onError && { onError: error => current().onError?.(error) }),
     });
   };
-  const dependencies = [source, method, concurrency, !onError, priority, signal, timeoutMs];
+  const dependencies = [
+    source,
+    method,
+    concurrency,
+    !onError,
+    !onFailure,
+    priority,
+    signal,
+    timeoutMs,
+  ];
   return useResource(null, source && (closed => open(source, closed)), dependencies);
 }

@@ -70,7 +70,7 @@ describe('a nested transaction', () => {
     withRings({ count: 1, settleMs: 0 }, async ([ring], sim) => {
       const charge = (): Promise<void> => ring.transaction(tx => tx.put('charged', true));
       const jobs = queue(ring, 'jobs', { attempts: 1 });
-      jobs.transact(charge);
+      jobs.transact(charge, { onFailure: () => {} });
       await jobs.send(1);
       await until(sim, async () => (await jobs.stats()).dead === 1);
       const sale = actions(ring, 'shop', { charge }).charge(null as never);

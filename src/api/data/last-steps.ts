@@ -7,6 +7,9 @@ export const lastSteps: WeakMap<Transaction, (() => Promise<void>)[]> = new Weak
 /** The transactions that a ring has passed to functions. Only their steps are run. */
 export const runs: WeakSet<Transaction> = new WeakSet();
 
+/** Starts the timeout of a transaction again. */
+export const renewals: WeakMap<Transaction, () => void> = new WeakMap();
+
 /** The version that an attempt has committed for a row, as observers report it. Undefined before the commit. */
 export type CommittedVersion = (partition: string, sortKey: string) => number | undefined;
 

@@ -11,6 +11,8 @@ import { CodedError } from '../../kit/errors.ts';
  * - `outcome-unknown`: the message may or may not be stored. Send it again with the same `id`.
  * - `aborted`: the caller's `AbortSignal` fired. A message that was under way may still be stored.
  * - `crashed`: a tab stopped while it handled the message. This is the error of a dead letter.
+ * - `dead-letter`: a message has failed on every attempt, and was set aside. `cause` is its last error.
+ * - `slow-handler`: a handler without `timeoutMs` has been running for ten minutes. It goes on.
  * - `dead-letters-full`: a lane has stopped because there is no room for another dead letter.
  * - `damaged`: a stored row of the queue is not valid.
  */
@@ -23,6 +25,8 @@ export type QueueErrorCode =
   | 'outcome-unknown'
   | 'aborted'
   | 'crashed'
+  | 'dead-letter'
+  | 'slow-handler'
   | 'dead-letters-full'
   | 'damaged';
 

@@ -152,14 +152,14 @@ export class RingQueue implements Queue {
       time: sharedTime(ring),
       sender: this.#sender,
       definition: this.#sender.definition,
-      attempts: this.#options.attempts ?? 5,
+      attempts: this.#options.attempts ?? 10,
       retryDelayMs: this.#options.retryDelayMs ?? 1_000,
-      timeoutMs: options.timeoutMs ?? 30_000,
+      timeoutMs: options.timeoutMs ?? null,
       priority: options.priority ?? 'background',
       concurrency,
       trials: new Semaphore(1),
       merged: new Set(),
-      onFailure: guarded(ring.environment, onFailure),
+      onFailure: onFailure ? guarded(ring.environment, onFailure) : null,
       onError: guarded(ring.environment, onError),
     };
     return QueueConsumer.open(settings, handler, options.signal);

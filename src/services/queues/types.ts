@@ -10,7 +10,7 @@ export interface QueueOptions {
   readonly lanes?: number;
   /** Size of a lane in bytes, 64 KiB to 8 MiB. Declaring another size changes it. Default: that of the existing queue, or 8 MiB. */
   readonly capacity?: number;
-  /** Number of failed attempts after which a message becomes a dead letter. Default 5. */
+  /** Number of failed attempts after which a message becomes a dead letter. Default 10, which takes about ten minutes. */
   readonly attempts?: number;
   /** Wait after the first failed attempt. It doubles with each further one. Default 1,000. */
   readonly retryDelayMs?: number;
@@ -59,7 +59,7 @@ export interface WorkContext {
   readonly signal: AbortSignal;
   /**
    * Gives the handler at least this much time from now; by default the consumer's `timeoutMs`. It has no effect once
-   * `signal` has fired.
+   * `signal` has fired. Without that option there is no deadline, and it postpones the report of a slow handler.
    */
   readonly extend: (timeoutMs?: number) => void;
 }
@@ -74,16 +74,17 @@ export type TransactHandler<T = Value> = (message: Message<T>, tx: Transaction) 
 export interface ConsumeOptions<T = Value> {
   /**
    * A handler that runs longer has failed. It keeps its key and its slot until it ends: at most for ten times this
-   * long, within one minute and one hour. Default 30,000.
+   * long, within one minute and one hour. By default a handler may take any time, and `onError` hears once of one that
+   * has run for ten minutes.
    */
   readonly timeoutMs?: number;
   /** The priority of the consumer's transactions. Default `'background'`. */
   readonly priority?: Priority;
   /** Closes the consumer. */
   readonly signal?: AbortSignal;
-  /** Called after each failed attempt. */
+  /** Called after each failed attempt. Without it, `onError` gets `dead-letter` for each message that is given up. */
   readonly onFailure?: (error: unknown, message: Message<T>) => void;
-  /** Called when the consumer or one of its lanes cannot go on. Default: a background error. */
+  /** Hears of dead letters, of slow handlers, and that the consumer or one of its lanes cannot go on. Default: a background error. */
   readonly onError?: (error: unknown) => void;
 }
 

@@ -43,6 +43,7 @@ describe('posts', () => {
       await world.until(async () => (await letters.list()).length === 1);
       await letters.discard((await letters.list())[0]!.id);
       expect(await letters.list()).to.deep.equal([]);
+      expect(world.errors.splice(0).map(String)).to.deep.equal(Array(2).fill('Error: a bad line'));
     }));
 
   it('do not reach a later birth', () =>
@@ -53,6 +54,7 @@ describe('posts', () => {
       await world.until(async () => (await space.deadLetters(Log).list()).length === 1);
       expect((await space.deadLetters(Log).list())[0]!.error.code).to.equal('deleted');
       expect(await space.list(Log)).to.deep.equal([refTo(Log, 'a')]);
+      expect(world.errors.splice(0).join()).to.equal('ObjectsError: log/desk was deleted');
     }));
 
   it('are limited for a call and for an object', () =>
@@ -119,6 +121,7 @@ describe('posts', () => {
         'host-lost',
       ]);
       expect(endings).to.equal(5);
+      expect(world.errors.splice(0).join()).to.include('3 hosts of log/desk were lost');
     }));
 });
 

@@ -43,11 +43,15 @@ for (const kind of ['work', 'transact'] as const) {
       withTabs(1, async ([ring], sim) => {
         const jobs = queue<string>(ring, 'jobs', { attempts: 2, retryDelayMs: 10 });
         let isBroken = true;
-        consume(jobs, ({ body }) => {
-          if (isBroken && body !== 'good') {
-            throw Object.assign(new RangeError(body), { code: 'E1' });
-          }
-        });
+        consume(
+          jobs,
+          ({ body }) => {
+            if (isBroken && body !== 'good') {
+              throw Object.assign(new RangeError(body), { code: 'E1' });
+            }
+          },
+          { onFailure: ignore },
+        );
         await Promise.all(['bad', 'good', 'worse'].map(body => jobs.send(body, { key: 'k' })));
         expect(await drained(sim, jobs)).to.include({ done: 1, dead: 2, deadLetters: 2 });
         const [bad] = await jobs.dead.list({ limit: 1 });
@@ -179,11 +183,14 @@ describe('transact', () => {
     withTabs(1, async ([ring], sim) => {
       const [jobs, next] = [queue<number>(ring, 'jobs', { attempts: 1 }), queue(ring, 'next')];
       await Promise.all(range(40).map(i => jobs.send(i)));
-      jobs.transact(async ({ body, key }, tx) => {
-        await append(tx, 'log', body);
-        next.in(tx).send(body, { key });
-        if (body % 10 === 9) throw new Error('bad');
-      });
+      jobs.transact(
+        async ({ body, key }, tx) => {
+          await append(tx, 'log', body);
+          next.in(tx).send(body, { key });
+          if (body % 10 === 9) throw new Error('bad');
+        },
+        { onFailure: ignore },
+      );
       expect(await drained(sim, jobs)).to.include({ done: 36, dead: 4 });
       expect(await ring.get('log')).to.deep.equal(range(40).filter(i => i % 10 !== 9));
       expect(await next.stats()).to.include({ waiting: 36 });
@@ -197,7 +204,9 @@ describe('transact', () => {
         jobs.send(15_990),
         jobs.send(16_100),
       ]);
-      jobs.transact(({ id, body }, tx) => range(body).forEach(i => tx.put(`${id}/${i}`, i)));
+      jobs.transact(({ id, body }, tx) => range(body).forEach(i => tx.put(`${id}/${i}`, i)), {
+        onFailure: ignore,
+      });
       expect(await drained(sim, jobs)).to.include({ done: 301, dead: 1 });
       expect(ring.metrics().calls.background.writes.started).to.be.within(5, 25);
       expect((await jobs.dead.list())[0]!.error.message).to.include('16,000 keys');
@@ -304,8 +313,9 @@ describe('administration of a queue', () => {
     withTabs(3, async ([a, b], sim) => {
       const jobs = queue(a, 'jobs', { lanes: 2, attempts: 1 });
       await Promise.all([jobs.send(1, { id: 'x' }), jobs.send(2, { delayMs: 60_000 })]);
-      const consumer = queue(b, 'jobs', { attempts: 1 }).work(() =>
-        Promise.reject(new Error('no')),
+      const consumer = queue(b, 'jobs', { attempts: 1 }).work(
+        () => Promise.reject(new Error('no')),
+        { onFailure: ignore },
       );
       await until(sim, async () => (await jobs.stats()).deadLetters === 1);
       await jobs.delete();
@@ -324,7 +334,10 @@ describe('administration of a queue', () => {
       for (const i of range(16)) await dead.put(`filler ${i}`, new Uint8Array(2 ** 20 - 100));
       const errors: unknown[] = [];
       const handler = ({ body }: Message<string>) => body !== 'good' && Promise.reject(new Error());
-      jobs.work(handler, { onError: error => errors.push((error as { code: string }).code) });
+      jobs.work(handler, {
+        onError: error => errors.push((error as { code: string }).code),
+        onFailure: ignore,
+      });
       await Promise.all(['bad'.repeat(5_000), 'good'].map(body => jobs.send(body)));
       await sim.sleep(5_000);
       expect(errors).to.deep.equal(['dead-letters-full']);

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { queue } from '../../../src/services/queues/index.ts';
-import { codeOf, drained, range, skipTime, withTabs } from './world.ts';
+import { codeOf, drained, ignore, range, skipTime, withTabs } from './world.ts';
 
 describe('dead letters', () => {
   it('keep the fields, the cause and the stack of an error', () =>
@@ -11,7 +11,7 @@ describe('dead letters', () => {
         const fields = { code: 429, left: { seats: 3 }, retry: () => {} };
         throw Object.assign(new RangeError('no', { cause }), fields);
       }
-      jobs.work(explode);
+      jobs.work(explode, { onFailure: ignore });
       await jobs.send(1);
       await drained(sim, jobs);
       const { error } = (await jobs.dead.list())[0]!;
@@ -22,12 +22,35 @@ describe('dead letters', () => {
       expect(error.cause).to.include({ message: 'no route', cause: 'offline' });
     }));
 
+  it('come only after an outage of minutes, and go to onError unless there is onFailure', () =>
+    withTabs(1, async ([ring], sim) => {
+      const [mails, bills] = [queue<number>(ring, 'mails'), queue<number>(ring, 'bills')];
+      const [outage, reports] = [new TypeError('Failed to fetch'), [] as unknown[]];
+      const handler = ({ body: backMs }: { body: number }): void => {
+        if (sim.nowMs < backMs) throw outage;
+      };
+      const onError = (error: unknown) => reports.push(error);
+      mails.work(handler, { onError });
+      bills.transact(handler, { onError, onFailure: ignore });
+
+      await mails.send(sim.nowMs + 420_000);
+      await Promise.all([mails, bills].map(jobs => jobs.send(Number.MAX_VALUE)));
+      await sim.sleep(700_000);
+
+      expect(await mails.stats()).to.include({ done: 1, dead: 1 });
+      expect(await bills.stats()).to.include({ dead: 1 });
+      expect(reports).to.have.length(1);
+      expect(reports[0]).to.include({ code: 'dead-letter', cause: outage });
+    }));
+
   it('are all retried once by two tabs, through a lane that is smaller than they are', () =>
     withTabs(2, async ([a, b], sim) => {
       const jobs = queue<[number, string]>(a, 'jobs', { attempts: 1, capacity: 65_536 });
       const seen: number[] = [];
       let isBroken = true;
-      jobs.work(({ body: [i] }) => (isBroken || i === 7 ? Promise.reject(i) : seen.push(i)));
+      jobs.work(({ body: [i] }) => (isBroken || i === 7 ? Promise.reject(i) : seen.push(i)), {
+        onFailure: ignore,
+      });
       await Promise.all(range(120).map(i => jobs.send([i, 'x'.repeat(1_500)], { id: `#${i}` })));
       expect(await drained(sim, jobs)).to.include({ deadLetters: 120 });
       isBroken = false;
@@ -40,7 +63,7 @@ describe('dead letters', () => {
   it('keep the order of their failures, use their ids again, and stay if there is no room', () =>
     withTabs(2, async ([a, b], sim) => {
       const jobs = queue<[number, string]>(a, 'jobs', { attempts: 1, capacity: 65_536 });
-      const failing = jobs.work(() => Promise.reject(new Error('no')));
+      const failing = jobs.work(() => Promise.reject(new Error('no')), { onFailure: ignore });
       const send = (i: number) => jobs.send([i, 'x'.repeat(10_000)], { id: `#${i}`, key: 'k' });
       await Promise.all(range(20).map(send));
       await drained(sim, jobs);
@@ -51,7 +74,7 @@ describe('dead letters', () => {
       expect([waiting + deadLetters, deadLetters > 0]).to.deep.equal([20, true]);
 
       const seen: number[] = [];
-      jobs.work(({ body }) => seen.push(body[0]));
+      jobs.work(({ body }) => seen.push(body[0]), { onFailure: ignore });
       expect(await jobs.dead.retryAll()).to.equal(deadLetters);
       expect(await send(19)).to.equal('duplicate');
       await drained(sim, jobs);

@@ -10,8 +10,8 @@ import {
   consuming,
   drained,
   forever,
-  JOIN,
   ignore,
+  JOIN,
   range,
   until,
   withTabs,
@@ -74,7 +74,7 @@ describe('queues among several tabs', () => {
             if (body === 20 && sim.isOpen(tab)) sim.crash(tab);
             return !sim.isOpen(tab) && forever();
           };
-          jobsOf(tab)[kind](handler, { concurrency: 4 });
+          jobsOf(tab)[kind](handler, { concurrency: 4, onFailure: ignore });
           await sim.sleep(5_000);
           isDone = sim.isOpen(tab);
           if (!isDone) ring = await sim.reload(tab);

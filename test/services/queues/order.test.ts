@@ -3,7 +3,7 @@ import type { Tabring, Transaction } from '../../../src/index.ts';
 import { objects, RingObject } from '../../../src/services/objects/index.ts';
 import { queue, topic, type Queue } from '../../../src/services/queues/index.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';
-import { consuming, drained, forever, range, until, withTabs } from './world.ts';
+import { consuming, drained, forever, ignore, range, until, withTabs } from './world.ts';
 
 const KEY = { key: 'k' } as const;
 
@@ -109,10 +109,13 @@ describe('the messages of one key', () => {
       await fallBehind(ofA);
       await ofA.send('bad', KEY);
       await ofB.send('good', KEY);
-      const consumer = ofA.work(({ key, body }) => {
-        if (key === KEY.key) seen.push(body);
-        if (body === 'bad') throw new Error('no');
-      });
+      const consumer = ofA.work(
+        ({ key, body }) => {
+          if (key === KEY.key) seen.push(body);
+          if (body === 'bad') throw new Error('no');
+        },
+        { onFailure: ignore },
+      );
       await drained(sim, ofA);
       await consumer.close();
       expect(seen).to.deep.equal(['bad', 'bad', 'good']);

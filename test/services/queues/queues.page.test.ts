@@ -17,7 +17,7 @@ describe('a queue in a page', () => {
           await sleep(100);
           done.push(message);
         },
-        { timeoutMs: 50 },
+        { timeoutMs: 50, onFailure: () => {} },
       );
       await jobs.send('letter');
       while ((await jobs.stats()).deadLetters === 0) await sleep(20);

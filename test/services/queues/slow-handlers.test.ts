@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { queue, type WorkContext } from '../../../src/services/queues/index.ts';
-import { codeOf, drained, forever, range, until, withTabs } from './world.ts';
+import { codeOf, drained, forever, ignore, range, until, withTabs } from './world.ts';
 
 describe('a handler that outlasts its timeout', () => {
   for (const kind of ['work', 'transact'] as const) {
@@ -14,7 +14,7 @@ describe('a handler that outlasts its timeout', () => {
           await sim.sleep(body);
           running -= 1;
         };
-        jobs[kind](handler, { timeoutMs: 1_000, concurrency: 4 });
+        jobs[kind](handler, { timeoutMs: 1_000, concurrency: 4, onFailure: ignore });
         expect(await drained(sim, jobs)).to.include({ done: 2, dead: 1 });
         expect([most, (await jobs.dead.list())[0]!.error.code]).to.deep.equal([1, 'timeout']);
       }));
@@ -74,11 +74,58 @@ describe('a handler that outlasts its timeout', () => {
         late: ({ extend }) => sim.sleep(1_500).then(() => extend(9_000)),
       };
       for (const name of Object.keys(steps)) await jobs.send(name);
-      jobs.work(({ body }, context) => steps[body]!(context), { timeoutMs: 1_000 });
+      jobs.work(({ body }, context) => steps[body]!(context), {
+        timeoutMs: 1_000,
+        onFailure: ignore,
+      });
       expect(await drained(sim, jobs)).to.include({ done: 2 });
       expect((await jobs.dead.list()).map(({ error }) => error.message)).to.deep.equal([
         'the handler did not finish within 2000 ms',
         'the handler did not finish within 1000 ms',
       ]);
     }));
+});
+
+describe('a handler without a timeout', () => {
+  for (const kind of ['work', 'transact'] as const) {
+    it(`runs once however long it takes, and is reported once after ten minutes (${kind})`, () =>
+      withTabs(1, async ([ring], sim) => {
+        const jobs = queue<number>(ring, 'jobs');
+        const [runs, reports] = [[] as number[], [] as unknown[]];
+        const handler = async ({ body }: { body: number }): Promise<void> => {
+          runs.push(body);
+          await sim.sleep(body);
+        };
+        jobs[kind](handler, { onError: error => reports.push(error) });
+
+        await jobs.send(40_000);
+        await sim.sleep(50_000);
+        expect([runs, reports]).to.deep.equal([[40_000], []]);
+
+        await jobs.send(1_300_000);
+        await sim.sleep(1_310_000);
+        expect(await jobs.stats()).to.include({ done: 2, dead: 0 });
+        expect(runs).to.deep.equal([40_000, 1_300_000]);
+        expect(reports).to.have.length(1);
+        expect(reports[0]).to.include({ code: 'slow-handler' });
+      }));
+
+    it(`keeps its lane while another tab stands by (${kind})`, () =>
+      withTabs(2, async ([one, two], sim) => {
+        let runCount = 0;
+        const handler = async (): Promise<void> => {
+          runCount += 1;
+          await sim.sleep(70_000);
+        };
+        const jobs = queue(one, 'jobs', { lanes: 2 });
+        jobs[kind](handler);
+        await Promise.all(range(2).map(i => jobs.send(i, { key: 'film' })));
+        await until(sim, () => runCount === 1);
+
+        queue(two, 'jobs', { lanes: 2 })[kind](handler);
+        await sim.sleep(140_000);
+        expect(await drained(sim, jobs)).to.include({ done: 2, dead: 0 });
+        expect(runCount).to.equal(2);
+      }));
+  }
 });

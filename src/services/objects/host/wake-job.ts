@@ -174,7 +174,8 @@ export class WakeJob extends Job {
       bury(workspace.tab, workspace.tx, { ref, post, error: reply.error });
       turn.count(1, sizeOf(post));
       const { error } = reply;
-      if (alarm) turn.effects.push(() => workspace.tab.reportError(fromErrorData(error)));
+      // A variable that gets the error tells the application.
+      if (bind === null) turn.effects.push(() => workspace.tab.reportError(fromErrorData(error)));
     }
     if (bind !== null) {
       const error = await bindIn(workspace.tx, bind, reply);

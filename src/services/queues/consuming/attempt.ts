@@ -1,14 +1,26 @@
 import { TIMER_MS_MAX } from '../../../kit/checks.ts';
-import type { Environment } from '../../../index.ts';
 import { checks, QueueError } from '../errors.ts';
 import type { WorkContext } from '../types.ts';
+import type { Settings } from './settings.ts';
 
 /** Null if the handler has succeeded. */
 type Failure = { readonly error: unknown } | null;
 
-/** How long a handler keeps its key and its slot after its timeout. One that hangs must not stop the queue for good. */
-export function overrunMsOf(timeoutMs: number): number {
-  return Math.min(Math.max(10 * timeoutMs, 60_000), 3_600_000);
+/** A handler without a timeout is reported after this time, because it may hang. */
+export const SLOW_MS: number = 10 * 60_000;
+
+/** The timeout that limits the waits around a handler which has none itself. */
+export const USUAL_TIMEOUT_MS = 30_000;
+
+/** How long a handler keeps its key and its slot after its attempt has failed. One that hangs must not stop the queue for good. */
+export function overrunMsOf(timeoutMs: number | null): number {
+  return Math.min(Math.max(10 * (timeoutMs ?? USUAL_TIMEOUT_MS), 60_000), 3_600_000);
+}
+
+export function reportSlow({ definition, onError }: Settings, forMs: number): void {
+  const name = JSON.stringify(definition.name);
+  const text = `a handler of the queue ${name} has been running for ${Math.round(forMs / 60_000)} minutes, and other messages may wait for it; if it hangs, pass timeoutMs`;
+  onError(new QueueError('slow-handler', text));
 }
 
 export function handlerTimeout(timeoutMs: number): QueueError {
@@ -20,8 +32,7 @@ export function handlerTimeout(timeoutMs: number): QueueError {
  * Once the signal has fired the attempt has failed, because a handler may return early without throwing.
  */
 export class Attempt {
-  readonly #environment: Environment;
-  readonly #timeoutMs: number;
+  readonly #settings: Settings;
   readonly #controller = new AbortController();
   #startMs = 0;
   #deadlineMs = -Infinity;
@@ -29,18 +40,18 @@ export class Attempt {
   /** Null before the start and after the end. */
   #resolve: ((failure: Failure) => void) | null = null;
 
-  constructor(environment: Environment, timeoutMs: number) {
-    this.#environment = environment;
-    this.#timeoutMs = timeoutMs;
+  constructor(settings: Settings) {
+    this.#settings = settings;
   }
 
   /** Never rejects. */
   run(handler: (context: WorkContext) => Promise<unknown>): Promise<Failure> {
     return new Promise(resolve => {
       this.#resolve = resolve;
-      this.#startMs = this.#environment.now();
-      this.#extend(this.#timeoutMs);
-      const extend = (timeoutMs = this.#timeoutMs): void =>
+      this.#startMs = this.#settings.ring.environment.now();
+      const allowedMs = this.#settings.timeoutMs ?? SLOW_MS;
+      this.#extend(allowedMs);
+      const extend = (timeoutMs = allowedMs): void =>
         this.#extend(checks.number('timeoutMs', timeoutMs, [1, TIMER_MS_MAX]));
       handler({ signal: this.#controller.signal, extend }).then(
         () => this.#end(null),
@@ -52,7 +63,7 @@ export class Attempt {
   /** Fires the handler's signal. */
   interrupt(reason: unknown): void {
     if (!this.#isRunning) return;
-    this.#setTimer(overrunMsOf(this.#timeoutMs), () => this.abandon());
+    this.#setTimer(overrunMsOf(this.#settings.timeoutMs), () => this.abandon());
     this.#controller.abort(reason);
   }
 
@@ -66,17 +77,22 @@ export class Attempt {
   }
 
   #extend(timeoutMs: number): void {
-    const deadlineMs = this.#environment.now() + timeoutMs;
+    const deadlineMs = this.#settings.ring.environment.now() + timeoutMs;
     if (!this.#isRunning || deadlineMs <= this.#deadlineMs) return;
     this.#deadlineMs = deadlineMs;
-    this.#setTimer(timeoutMs, () =>
-      this.interrupt(handlerTimeout(Math.round(deadlineMs - this.#startMs))),
-    );
+    this.#setTimer(timeoutMs, () => this.#onDeadline(Math.round(deadlineMs - this.#startMs)));
+  }
+
+  #onDeadline(afterMs: number): void {
+    if (this.#settings.timeoutMs !== null) return this.interrupt(handlerTimeout(afterMs));
+
+    this.#deadlineMs = Infinity; // It is reported once.
+    reportSlow(this.#settings, afterMs);
   }
 
   #setTimer(delayMs: number, callback: () => void): void {
     this.#cancelTimer();
-    this.#cancelTimer = this.#environment.after(delayMs, callback);
+    this.#cancelTimer = this.#settings.ring.environment.after(delayMs, callback);
   }
 
   #end(failure: Failure): void {

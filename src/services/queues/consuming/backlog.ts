@@ -89,8 +89,8 @@ export class Backlog {
     const { time, attempts } = this.#settings;
     if (item.isSuspect && item.attempts >= attempts) {
       const error = new QueueError('crashed', 'the tab stopped while it handled this message');
-      this.end(item, { type: 'dead', error: describeError(error) });
-      this.#settings.onFailure(error, toMessage(item.message, item.attempts));
+      this.end(item, { type: 'dead', error: describeError(error), cause: error });
+      this.#settings.onFailure?.(error, toMessage(item.message, item.attempts));
     } else if (time.now() >= (item.message.endMs ?? Infinity)) {
       this.end(item, { type: 'expired' });
     }
@@ -111,12 +111,12 @@ export class Backlog {
     item.attempts += 1;
     item.isSuspect = false;
     if (item.attempts >= this.#settings.attempts) {
-      this.end(item, { type: 'dead', error: describeError(error) });
+      this.end(item, { type: 'dead', error: describeError(error), cause: error });
     } else {
       item.dueMs = this.#retryAtMs(item.attempts);
       this.#schedule.retry(item);
     }
-    this.#settings.onFailure(error, toMessage(item.message, item.attempts));
+    this.#settings.onFailure?.(error, toMessage(item.message, item.attempts));
   }
 
   /** Records the coming attempt as failed, which stands if the tab stops during it. */

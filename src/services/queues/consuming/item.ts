@@ -34,7 +34,7 @@ export interface Item {
 /** A change of a message that has to be committed. */
 export type Outcome =
   | { readonly type: 'done' | 'expired' }
-  | { readonly type: 'dead'; readonly error: DeadRow['error'] }
+  | { readonly type: 'dead'; readonly error: DeadRow['error']; readonly cause: unknown }
   | { readonly type: 'parked'; readonly parked: Parked };
 
 export function newItem(message: StoredMessage, place: Place): Item {

@@ -12,7 +12,7 @@ import { Wakeup } from '../support/wakeup.ts';
 import { Backlog } from './backlog.ts';
 import { Inbox } from './inbox.ts';
 import { Intake } from './intake.ts';
-import type { Item } from './item.ts';
+import type { Item, Outcome } from './item.ts';
 import { Janitor } from './janitor.ts';
 import { Plan } from './plan.ts';
 import type { Settings } from './settings.ts';
@@ -225,10 +225,23 @@ export class Lane {
         throw error;
       }
     });
-    for (let i = 0; i < items.length; i++) outcomes.shift();
+    for (const item of items) {
+      const [, outcome] = outcomes.shift() ?? [];
+      if (outcome?.type === 'dead') this.#reportDead(item, outcome);
+    }
     this.#isBlocked = false;
     this.wakeup.notify();
     return items.length;
+  }
+
+  /** Called when the letter is stored, so that the listener finds it. */
+  #reportDead({ attempts }: Item, { error, cause }: Extract<Outcome, { type: 'dead' }>): void {
+    const { definition, onFailure, onError } = this.settings;
+    if (onFailure) return;
+
+    const name = JSON.stringify(definition.name);
+    const text = `the queue ${name} has given a message up after attempt ${attempts}, and keeps it in dead.list(): ${error.message}`;
+    onError(new QueueError('dead-letter', text, { cause }));
   }
 
   #block(cause: unknown): void {

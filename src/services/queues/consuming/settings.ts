@@ -13,7 +13,8 @@ export interface Settings {
   readonly definition: Definition;
   readonly attempts: number;
   readonly retryDelayMs: number;
-  readonly timeoutMs: number;
+  /** Null if a handler may take any time. */
+  readonly timeoutMs: number | null;
   readonly priority: Priority;
   /** Handlers that run at once; null for handlers that run in transactions. */
   readonly concurrency: number | null;
@@ -21,7 +22,8 @@ export interface Settings {
   readonly trials: Semaphore;
   /** Other lineages that are known to be wholly merged. */
   readonly merged: Set<string>;
-  /** These two never throw. */
-  onFailure(error: unknown, message: Message): void;
+  /** Never throws. Null if the application does not handle failures. */
+  readonly onFailure: ((error: unknown, message: Message) => void) | null;
+  /** Never throws. */
   onError(error: unknown): void;
 }

@@ -1,4 +1,4 @@
-import { WHOLE_ATTEMPT_COUNT } from '../../../kit/transactions.ts';
+import { renewals, WHOLE_ATTEMPT_COUNT } from '../../../kit/transactions.ts';
 import { checkAwaited } from '../../../kit/unawaited.ts';
 import { codeOf, hasLeft, isTransient } from '../../../kit/errors.ts';
 import { sleep } from '../../../kit/waiting.ts';
@@ -8,7 +8,7 @@ import { FULL_WAIT_MS } from '../limits.ts';
 import { toMessage } from '../rows.ts';
 import { TransactionSends } from '../sending/transaction-sends.ts';
 import type { TransactHandler } from '../types.ts';
-import { handlerTimeout, overrunMsOf } from './attempt.ts';
+import { handlerTimeout, overrunMsOf, reportSlow, SLOW_MS, USUAL_TIMEOUT_MS } from './attempt.ts';
 import type { Item } from './item.ts';
 import type { Lane } from './lane.ts';
 import type { Plan } from './plan.ts';
@@ -28,6 +28,8 @@ const BATCH_ROWS_MAX = 64;
 const STEADY_COUNT = 16;
 /** Failed commits in a row after which the application is told. */
 const REPORT_COUNT = 5;
+/** How often a running handler's transaction gets its timeout anew. It divides `SLOW_MS`. */
+const RENEW_MS = 10_000;
 /** More segments than a transaction can have. */
 const SEGMENTS_PER_REVISION = 1_000;
 
@@ -51,6 +53,8 @@ type Run = {
 export class TransactRunner {
   readonly #lane: Lane;
   readonly #handler: TransactHandler;
+  /** The timeout of a batch's transaction. */
+  readonly #timeoutMs: number;
   /** Messages that are taken from the backlog, in order. */
   #held: Item[] = [];
   #size = 1;
@@ -62,6 +66,7 @@ export class TransactRunner {
   constructor(lane: Lane, handler: TransactHandler) {
     this.#lane = lane;
     this.#handler = handler;
+    this.#timeoutMs = lane.settings.timeoutMs ?? USUAL_TIMEOUT_MS;
   }
 
   /** Resolves when the lane has ended, or is drained. */
@@ -117,7 +122,7 @@ export class TransactRunner {
       return this.#runHandlers(tx, plan.write(tx), run);
     };
     try {
-      const { timeoutMs } = lane.settings;
+      const timeoutMs = this.#timeoutMs;
       const plan = await lane.commit(work, { ...lane.tenure.callOptions, timeoutMs });
       for (const item of plan.items) lane.backlog.endCommitted(item);
     } catch (error) {
@@ -139,7 +144,8 @@ export class TransactRunner {
     const origin = { session: `l${birth}`, nextNumber: () => ++number, queue: definition.name };
     const sends = new TransactionSends(ring, tx, origin);
     const startMs = ring.environment.now();
-    return sends.buffer(async () => {
+    const stopRenewing = this.#keepOpen(tx, run);
+    const running = sends.buffer(async () => {
       let sliceMs = startMs;
       for (const [index, item] of plan.items.entries()) {
         run.index = index;
@@ -161,12 +167,34 @@ export class TransactRunner {
       run.tookMs = ring.environment.now() - startMs;
       return plan;
     });
+    return running.finally(stopRenewing);
+  }
+
+  /** Without `timeoutMs`, the time of a handler does not count against its transaction. Each read still has its timeout. */
+  #keepOpen(tx: Transaction, run: Run): () => void {
+    const { settings } = this.#lane;
+    const { environment } = settings.ring;
+    if (settings.timeoutMs !== null) return () => {};
+
+    let handler = { index: run.index, forMs: 0 };
+    const renew = (): void => {
+      if (run.isOver) return;
+      renewals.get(tx)?.();
+
+      const forMs = (run.index === handler.index ? handler.forMs : 0) + RENEW_MS;
+      handler = { index: run.index, forMs };
+      if (forMs === SLOW_MS) reportSlow(settings, forMs);
+
+      cancel = environment.after(RENEW_MS, renew);
+    };
+    let cancel = environment.after(RENEW_MS, renew);
+    return () => cancel();
   }
 
   /** On slow links one read takes longer than `BATCH_MS`, so the time of the commit counts too. */
   #resize({ count, tookMs }: Run, totalMs: number): void {
     const allowedMs = Math.max(BATCH_MS, COMMITS_PER_BATCH * (totalMs - tookMs));
-    const goalMs = Math.min(allowedMs, this.#lane.settings.timeoutMs / 8);
+    const goalMs = Math.min(allowedMs, this.#timeoutMs / 8);
     if (tookMs > 4 * goalMs) this.#size = Math.ceil(count / 2);
     if (this.#steadyCount > 0) this.#steadyCount -= 1;
     else if (tookMs < goalMs && count >= this.#size) {
@@ -197,7 +225,7 @@ export class TransactRunner {
     } else if (index) this.#cut = index;
     else if (error instanceof QueueError && error.code === 'busy') {
       await sleep(environment, FULL_WAIT_MS, tenure.signal); // The next queue is full.
-    } else this.#fail(first, hangs ? handlerTimeout(settings.timeoutMs) : error);
+    } else this.#fail(first, hangs ? handlerTimeout(this.#timeoutMs) : error);
   }
 
   /** A handler that has outlasted its transaction must not overlap with the lane's next one. */

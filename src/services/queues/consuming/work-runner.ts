@@ -87,7 +87,7 @@ export class WorkRunner {
   /** Runs the handler in a slot that has been acquired, and releases the slot when the attempt ends. */
   async #attempt(item: Item): Promise<void> {
     const { settings, backlog, tenure, wakeup } = this.#lane;
-    const attempt = new Attempt(settings.ring.environment, settings.timeoutMs);
+    const attempt = new Attempt(settings);
     this.#running.add(attempt);
     try {
       tenure.signal.throwIfAborted();
