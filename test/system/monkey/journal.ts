@@ -13,6 +13,7 @@ export class Journal {
   readonly counts = {
     events: 0,
     devices: 0,
+    wakings: 0,
     backs: 0,
     restored: 0,
     dialogs: 0,

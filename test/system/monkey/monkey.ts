@@ -9,6 +9,10 @@ import { Journal } from './journal.ts';
 import { checkLedger, latestNames, type Ledger } from './ledger.ts';
 
 const VISIT_RATIO = 0.3;
+const WAKING_RATIO = 0.3;
+/** The others keep their links to a tab for 20 s of silence. */
+const SLEEPS_MS = [6_000, 25_000];
+const WAKING_TIMEOUT_MS = 60_000;
 const STATE_TIMEOUT_MS = 3_000;
 
 export interface MonkeyOptions {
@@ -19,7 +23,7 @@ export interface MonkeyOptions {
   readonly firefox?: boolean;
   /** All browsers pass for phones, whose screens are locked now and then. */
   readonly phones?: boolean;
-  readonly only?: readonly (EventName | 'newDevice')[] | undefined;
+  readonly only?: readonly (EventName | 'newDevice' | 'waking')[] | undefined;
   /** How many lines of each tab a failure shows. */
   readonly lineCount?: number | undefined;
   /** Code that a tab runs before the first round, to test the checks. */
@@ -50,6 +54,8 @@ class Monkey {
   readonly #options: MonkeyOptions;
   readonly #url: string;
   readonly #random: Random;
+  /** Apart from `#random`, so that the wakings do not change the other events of a seed. */
+  readonly #wakingRandom: Random;
   readonly #journal = new Journal();
   readonly #devices: Device[] = [];
   #recoveryMsMax = 0;
@@ -58,6 +64,7 @@ class Monkey {
     this.#options = options;
     this.#url = url;
     this.#random = new Random(options.seed);
+    this.#wakingRandom = new Random(options.seed).fork();
   }
 
   get #tabs(): MonkeyTab[] {
@@ -67,7 +74,13 @@ class Monkey {
   async run(): Promise<string> {
     await this.#begin();
     const endMs = performance.now() + this.#options.seconds * 1_000;
-    while (performance.now() < endMs) await this.#round();
+    const { only } = this.#options;
+    const wakingRatio = only ? Number(only.includes('waking')) : WAKING_RATIO;
+    while (performance.now() < endMs) {
+      await this.#round();
+      if (this.#wakingRandom.next() < wakingRatio) await this.#sleepAndWrite();
+    }
+
     const counts = Object.entries(this.#journal.counts).map(([name, count]) => `${name} ${count}`);
     return `${counts.join(', ')}, slowest recovery ${this.#recoveryMsMax} ms`;
   }
@@ -142,6 +155,28 @@ class Monkey {
     await visitor.end(visitor.tabs[0]!, 'close');
     await this.#check();
     await this.#devices.pop()!.remove();
+  }
+
+  /** One browser sleeps while the other stays reachable. Its tabs write at the moment of waking, and must learn the outcome. */
+  async #sleepAndWrite(): Promise<void> {
+    const device = this.#wakingRandom.pick(this.#devices);
+    const sleepMs = this.#wakingRandom.pick(SLEEPS_MS);
+    await Promise.all(device.tabs.map(tab => tab.evaluate('bank.writeAtWaking()')));
+
+    this.#journal.note(`${device.name} sleeps for ${sleepMs} ms, and then writes at once`);
+    this.#journal.counts.wakings++;
+    device.signal('SIGSTOP');
+    await sleep(sleepMs);
+    device.signal('SIGCONT');
+
+    for (const tab of device.tabs) {
+      const what = `the writes of ${tab.name} at its waking`;
+      const asked = tab.evaluate<string[]>('bank.wakingOutcomes');
+      const outcomes = await within(what, WAKING_TIMEOUT_MS, asked);
+      this.#journal.note(`${what}: ${outcomes.join(', ')}`);
+      if (outcomes.includes('outcome-unknown')) throw new Error(`${what} have an unknown outcome`);
+    }
+    await this.#check();
   }
 
   async #setPaused(isPaused: boolean): Promise<void> {

@@ -19,7 +19,7 @@ import { runMonkey } from './monkey.ts';
 import { runSuspension } from './suspension.ts';
 
 const APPS = { react: 'react', site: 'site', album: 'album' } as const;
-const NAMES = [...EVENT_NAMES, 'newDevice'] as const;
+const NAMES = [...EVENT_NAMES, 'newDevice', 'waking'] as const;
 
 const USAGE = `npm run monkey -- [OPTION …]
 

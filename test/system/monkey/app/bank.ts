@@ -6,6 +6,9 @@ import { ACCOUNTS, type Ledger, type Transfer } from '../ledger.ts';
 
 const WRITE_PAUSE_MS = 500;
 
+/** A timer that is this late shows that the page has slept. */
+const SLEPT_MS = 3_000;
+
 export const SIGNALING = document.documentElement.dataset['signaling']!;
 
 let current: { readonly ring: Tabring; readonly transfers: Collection<Transfer> } | undefined;
@@ -82,6 +85,32 @@ const bank = {
     });
     if (hasAccounts) report('confirmed', name);
     else report('fault', 'the page is in a network without the accounts');
+  },
+
+  /** The outcomes of the writes of `writeAtWaking`: 'ok', or the code of an error. */
+  wakingOutcomes: Promise.resolve<string[]>([]),
+
+  /** Makes a put and a transfer in the first timer after the page's next sleep. */
+  writeAtWaking(): void {
+    const woken = new Promise<void>(resolve => {
+      let lastMs = Date.now();
+      const timer = setInterval(() => {
+        const gapMs = Date.now() - lastMs;
+        lastMs += gapMs;
+        if (gapMs < SLEPT_MS) return;
+
+        clearInterval(timer);
+        resolve();
+      }, 10);
+    });
+    const outcomeOf = (write: Promise<void>): Promise<string> =>
+      write.then(
+        () => 'ok',
+        (error: { code?: string }) => error.code ?? String(error),
+      );
+    bank.wakingOutcomes = woken.then(() =>
+      Promise.all([joined().ring.put('woken', Date.now()), bank.write()].map(outcomeOf)),
+    );
   },
 
   read(): Promise<Ledger> {
