@@ -59,7 +59,7 @@ export async function startHost(options: PageOptions, device?: string): Promise<
 async function connectAdmin(gateway: Gateway, club: string): Promise<Client> {
   let client = await gateway.connect();
   if (client.user.isRemoved) {
-    await client.forget();
+    await client.forget({ force: true });
     client = await gateway.connect();
   }
   if (client.user.id === null) await client.accept(await gateway.invite({ level: 'admin' }));

@@ -13,8 +13,15 @@ export const ACCESS_TEXTS = {
   'invitation.closed': 'The connection is closed. Reload the page.',
   'invitation.removed': 'Your access was removed. You need a new invitation.',
   'invitation.forget':
-    'Your access was removed. To use this invitation, first delete what this device has kept, including changes that were not saved.',
+    'Your access was removed. To use this invitation, first delete what this device has kept.',
   'invitation.forgetButton': 'Delete and start anew',
+  /** `changes` lists the names of their actions, such as `tasks.update`. */
+  'invitation.unsent': {
+    one: '{count} change on this device was not saved: {changes}. Discard it?',
+    other: '{count} changes on this device were not saved: {changes}. Discard them?',
+  },
+  'invitation.maybeUnsent': 'This device may have changes that were not saved. Discard them?',
+  'invitation.discardButton': 'Discard and start anew',
   'invitation.spare': 'This device has joined already, and needs no invitation.',
   'invitation.dismiss': 'Dismiss',
   'invitation.none': 'To join, open an invitation link.',

@@ -22,7 +22,7 @@ import { CodedError } from '../../kit/errors.ts';
  * - `too-large`: a query has more than 10,000 rows or 32 MiB, an offline copy more than 100,000 rows or 128 MiB, a
  *   file more than 8 GiB, or a person too many devices, invitations or groups.
  * - `unreachable`: no gateway answers.
- * - `unsent`: `forget` with `force: false` would discard edits.
+ * - `unsent`: `forget` without `force` would discard edits.
  * - `unsupported`: only a peer can make this call, or the page has no WebCrypto.
  */
 export type AccessErrorCode =

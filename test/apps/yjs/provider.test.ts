@@ -5,7 +5,7 @@ import { openDocuments, TabringProvider } from '../../../src/apps/yjs/index.ts';
 import { rowsOf } from '../../../src/apps/yjs/rows.ts';
 import type { Tabring } from '../../../src/index.ts';
 import { allow, serve } from '../../../src/services/access/gateway/index.ts';
-import { outbox } from '../../../src/services/collections/index.ts';
+import { outbox, Presence } from '../../../src/services/collections/index.ts';
 import { simulatedDevice } from '../../../src/testing/simulation/index.ts';
 import { append, JOIN, SETTLE_MS, textOf, withWriters, type Writers } from './writers.ts';
 
@@ -290,6 +290,37 @@ describe("a client's Yjs provider", () => {
       anns[0]!.awareness.setLocalStateField('cursor', 'y'.repeat(200));
       await writers.sim.sleep(SETTLE_MS);
       expect(namesIn(bob)).to.deep.equal(['Ann']);
+    }),
+  );
+
+  it(
+    'gets only the cursors and the document names of its groups',
+    withWriters(async (writers, home) => {
+      const terms = { group: 'document', read: 'reader', insert: 'writer' } as const;
+      const rules = [allow(writers.documents(home).collection, terms)];
+      const gateway = await serve(home, { rules, presence: { 'yjs/notes': 'reader' } });
+      const { address } = await gateway.create();
+      const [flat, other] = [await gateway.groups.create(), await gateway.groups.create()];
+      const enter = async (name: string, { id }: { id: string }) => {
+        const client = await simulatedDevice(writers.sim).connect({ network: 'texts', address });
+        await client.accept(await gateway.invite({ level: 'reader' }));
+        await client.accept(await gateway.groups.invite(id, { level: 'writer' }));
+        const provider = await writers.synced(client, id);
+        provider.awareness.setLocalState({ name });
+        return { client, provider };
+      };
+      const [ann, bob] = [await enter('Ann', flat), await enter('Bob', flat)];
+      const eve = await enter('Eve', other);
+      const evesPresence = new Presence(eve.client, 'yjs/notes', []);
+      evesPresence.listen(() => {});
+      await writers.sim.sleep(SETTLE_MS);
+      expect(namesIn(ann.provider)).to.deep.equal(['Ann', 'Bob']);
+      expect(evesPresence.others).to.deep.equal([]);
+
+      await gateway.groups.remove(flat.id, bob.client.user.id!);
+      await writers.sim.sleep(SETTLE_MS);
+      expect(namesIn(ann.provider)).to.deep.equal(['Ann']);
+      expect(namesIn(bob.provider)).not.to.include('Ann');
     }),
   );
 

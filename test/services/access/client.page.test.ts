@@ -165,8 +165,10 @@ describe('a client in a page', () => {
     element.remove();
 
     expect(await databases()).to.have.length(2);
-    expect(await codeOf(offline.forget({ force: false }))).to.equal('unsent');
-    expect((await offline.forget()).map(({ args }) => args)).to.deep.equal([{ id: 'b' }]);
+    expect(await codeOf(offline.forget())).to.equal('unsent');
+    expect((await offline.forget({ force: true })).map(({ args }) => args)).to.deep.equal([
+      { id: 'b' },
+    ]);
     await untilEqual(() => page.textContent, 'closed');
     expect([await databases(), await codeOf(offline.people.list())]).to.deep.equal([[], 'aborted']);
     const fresh = await gateway.connect();
@@ -259,11 +261,10 @@ describe('a client in a page', () => {
     const client = await gateway.connect();
     await client.accept(await gateway.invite({ level: 'writer' }), { name: 'Ann' });
     await notesOf(client).insert({ id: 'a' });
-    expect(await client.forget({ force: false })).to.deep.equal([]);
+    expect(await client.forget()).to.deep.equal([]);
     expect(await notesOf(ring).get('a')).to.deep.equal({ id: 'a' });
     const closed = await gateway.connect();
     await closed.close();
-    expect(await codeOf(closed.forget({ force: false }))).to.equal('aborted');
     expect([await closed.forget(), await databases()]).to.deep.equal([[], []]);
   });
 });

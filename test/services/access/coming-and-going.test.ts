@@ -3,6 +3,7 @@ import { allow } from '../../../src/services/access/gateway/index.ts';
 import { outbox, RowsSource } from '../../../src/services/collections/index.ts';
 import { codeOf } from '../../support/errors.ts';
 import { Club, text, wish, type Guest, type Post } from './club.ts';
+import { Device } from './copies/device.ts';
 
 async function join(club: Club, invitation: { readonly secret: string }): Promise<Guest> {
   const guest = await club.connect();
@@ -172,8 +173,10 @@ describe('forget', () => {
       const { db, client } = await club.admit('reader', { offline: true });
       await db.comments.insert(text('a', 'another'));
       await outbox(client).flush();
-      expect(await codeOf(client.forget({ force: false }))).to.equal('unsent');
-      expect((await client.forget()).map(({ name }) => name)).to.deep.equal(['comments.insert']);
+      expect(await codeOf(client.forget())).to.equal('unsent');
+      expect((await client.forget({ force: true })).map(({ name }) => name)).to.deep.equal([
+        'comments.insert',
+      ]);
     }));
 
   it('sends the pending edits first, also just after the gateway has come back', () =>
@@ -184,7 +187,7 @@ describe('forget', () => {
       await club.sim.sleep(60_000);
       await db.comments.insert(text('a', id));
       post.door.isDown = false;
-      expect(await client.forget({ force: false })).to.deep.equal([]);
+      expect(await client.forget()).to.deep.equal([]);
       expect([client.status, await post.db.comments.get('a')]).to.deep.equal([
         'closed',
         text('a', id),
@@ -197,19 +200,33 @@ describe('forget', () => {
       await outbox(client).flush();
       post.door.isDown = true;
       await db.comments.insert(text('a', id));
-      expect(await codeOf(client.forget({ force: false }))).to.equal('unsent');
+      expect(await codeOf(client.forget())).to.equal('unsent');
       expect(client.status).not.to.equal('closed');
-      const discarded = await client.forget({ timeoutMs: 1_000 });
+      const discarded = await client.forget({ force: true, timeoutMs: 1_000 });
       expect(discarded.map(({ name, args }) => [name, args])).to.deep.equal([
         ['comments.insert', text('a', id)],
       ]);
       expect(client.status).to.equal('closed');
     }));
 
+  it('refuses after close too, while edits are stored', () =>
+    Club.run(async (club, post) => {
+      const device = await Device.admit(club, post, 'writer');
+      await device.load();
+      const { db, id, client } = device;
+      await outbox(client).flush();
+      post.door.isDown = true;
+      await db.comments.insert(text('a', id));
+      await client.close();
+      expect(await codeOf(client.forget())).to.equal('unsent');
+    }));
+
   it('counts an edit that the gateway refuses meanwhile as discarded', () =>
     Club.run(async club => {
       const { db, id, client } = await club.admit('reader', { offline: true });
       await db.comments.insert(text('a', id));
-      expect((await client.forget()).map(({ name }) => name)).to.deep.equal(['comments.insert']);
+      expect((await client.forget({ force: true })).map(({ name }) => name)).to.deep.equal([
+        'comments.insert',
+      ]);
     }));
 });

@@ -7,6 +7,7 @@ import {
   RingPeople,
 } from '../../../src/services/access/elements/index.ts';
 import { serve, type Gateway } from '../../../src/services/access/gateway/index.ts';
+import { collection } from '../../../src/services/collections/index.ts';
 import { join, leaveAll } from '../../api/rings.ts';
 import { until } from '../collections/tasks.ts';
 
@@ -119,6 +120,25 @@ describe('the elements of a client', () => {
       await press('Delete and start anew');
       await press('Accept');
       await until(() => element.client?.user.level === 'writer');
+    });
+
+    it('names the unsent edits of a removed device, and discards them only when asked again', async () => {
+      const client = await admitted({ level: 'writer' });
+      let isForgotten = false;
+      mount(new RingInvitation(), client).addEventListener('forgotten', event => {
+        event.preventDefault();
+        isForgotten = true;
+      });
+      await collection(client, 'notes', { offline: true, onError: () => {} }).insert({ id: 'a' });
+      await gateway.people.remove(client.user.id!);
+      follow((await gateway.invite({ level: 'writer' })).secret);
+
+      await press('Delete and start anew');
+      await shows('1 change on this device was not saved: notes.insert');
+      expect([isForgotten, client.user.isRemoved]).to.deep.equal([false, true]);
+
+      await press('Discard and start anew');
+      await until(() => isForgotten);
     });
   });
 

@@ -127,7 +127,7 @@ describe('an error at a limit', () => {
 });
 
 describe('serve', () => {
-  it("warns once if a level lets a writer put rows into another person's scope", () =>
+  it("refuses a level that lets a writer put rows into another person's scope", () =>
     Club.run(async (_, { ring }) => {
       type Rules = CollectionRules<{ id: string; to: string; from: string }>;
       const row = v.object({ id: v.string(), to: v.string(), from: v.string() });
@@ -141,17 +141,14 @@ describe('serve', () => {
         shared: { read: () => ({ to: 'all' }), insert: 'writer' },
         throws: { read: () => expect.fail('unknown user'), insert: 'writer' },
       };
-      const given = Object.entries(all).map(([name, terms]) =>
-        allow(collection(ring, name, { row }), terms),
-      );
-      const [warnings, { warn }] = [[] as string[], console];
-      console.warn = (text: string) => warnings.push(text);
-      try {
-        for (const count of [1, 2]) await serve(ring, { rules: given, version: count });
-      } finally {
-        console.warn = warn;
+      const refusals: string[] = [];
+      for (const [name, terms] of Object.entries(all)) {
+        await serve(ring, { rules: [allow(collection(ring, name, { row }), terms)] }).then(
+          gateway => gateway.close(),
+          (error: Error) => refusals.push(error.message),
+        );
       }
-      expect(warnings.map(text => /rows of (\w+) .*author: 'to'/.exec(text)?.[1])).to.deep.equal([
+      expect(refusals.map(text => /rows of (\w+) .*author: 'to'/.exec(text)?.[1])).to.deep.equal([
         'inserts',
         'updates',
       ]);

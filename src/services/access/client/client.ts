@@ -25,7 +25,7 @@ import { checkCrypto, hashOf, rawKey } from '../protocol/proof.ts';
 import { FilesOnDemand, type ClientFiles } from './client-files.ts';
 import { Connection, TIMEOUT_MS, type ClientStatus } from './connection.ts';
 import { errorOf } from './handshake.ts';
-import { givenIdentity, storedIdentity, type Identity } from './identity.ts';
+import { countStoredEdits, givenIdentity, storedIdentity, type Identity } from './identity.ts';
 import { sendLastEdits } from './last-edits.ts';
 import { needsRing, RemoteCollection, unsupported } from './remote-collection.ts';
 import { RemoteRoom } from './remote-room.ts';
@@ -52,7 +52,7 @@ export interface AcceptOptions extends WaitOptions {
 
 /** Options of `forget`. */
 export interface ForgetOptions extends WaitOptions {
-  /** With false, the call rejects with `unsent` instead of discarding edits. Default true. */
+  /** Discards the edits that are not committed. Without it, the call then rejects with `unsent`. Default false. */
   readonly force?: boolean | undefined;
 }
 
@@ -245,22 +245,24 @@ export class Client extends Resource {
 
   /**
    * Tries to send the pending edits. Then it closes the client, and deletes this device's key, outbox, saved files and
-   * offline copies. Resolves to the edits that were not committed. The person is not changed.
+   * offline copies. If edits are not committed, it rejects with `unsent`; with `force` it resolves to them. The person is not changed.
    */
   async forget(options: ForgetOptions = {}): Promise<readonly PendingAction[]> {
-    const { force = true, timeoutMs = Infinity } = checks.wait(options);
+    const { force = false, timeoutMs = Infinity } = checks.wait(options);
     checks.type('force', force, 'boolean');
     return withTimeout(this.environment, options, AccessError, async signal => {
-      const unsent = await sendLastEdits(this, this.#connection, {
-        signal,
-        force,
-        limitMs: timeoutMs / 2,
-      });
+      // A closed client can send nothing, but its stored edits would be sent in the next visit.
+      const isClosed = !force && this.status === 'closed';
+      const terms = { signal, force, limitMs: timeoutMs / 2 };
+      const unsent = isClosed ? [] : await sendLastEdits(this, this.#connection, terms);
+      const count = isClosed ? await countStoredEdits(this.#identity) : unsent.length;
       signal.throwIfAborted();
-      if (!force && unsent.length > 0) {
-        const text = `nothing was deleted, because edits of the outbox are not committed (${unsent.length})`;
+
+      if (!force && count > 0) {
+        const text = `nothing was deleted, because edits of the outbox are not committed (${count}); force: true discards them`;
         throw new AccessError('unsent', text);
       }
+
       await this.#stopForgotten();
       await this.#identity.forget();
       return unsent;

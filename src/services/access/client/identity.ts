@@ -26,6 +26,15 @@ export interface Identity {
   onForgotten?(listener: () => void): () => void;
 }
 
+/** Counts the pending and the rejected actions that a device has stored, also if its outbox is closed. */
+export async function countStoredEdits({ storagePrefix, records }: Identity): Promise<number> {
+  const keys =
+    storagePrefix === null
+      ? [...(records?.records.keys() ?? [])]
+      : await withDatabase(`${storagePrefix}offline`, database => database.getAllKeys(STORE));
+  return keys.filter(key => typeof key === 'string' && /^(action|rejected)\//.test(key)).length;
+}
+
 /** For keys that the application keeps. */
 export function givenIdentity(keys: CryptoKeyPair): Identity {
   const { privateKey, publicKey } = checks.object('keys', keys);

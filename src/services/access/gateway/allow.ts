@@ -51,6 +51,7 @@ export interface CollectionRules<Row> {
    * The field that has the id of a row's group. Only members reach the row, and levels are those in its group. An index
    * must begin with the field, and unique indexes must include it. Moving a row needs `delete` in its group, and
    * `insert` in the other one. False says that the rows belong to no group, although they refer to rows that do.
+   * `serve` refuses such a collection without this option.
    */
   readonly group?: (keyof Row & string) | false;
   readonly read?:
@@ -83,8 +84,8 @@ export interface ActionRules<Args> {
    */
   readonly group?: string;
   /**
-   * With `group`. `'groups'`: to the action, the rows of groups that its caller is not in look missing. Constraints still
-   * see them. `'all'`: it reads all rows, and must check them itself. That is the default, but `serve` then warns.
+   * With `group`. `'groups'`, the default: to the action, the rows of groups that its caller is not in look missing.
+   * Constraints still see them. `'all'`: it reads all rows, and must check them itself.
    */
   readonly reads?: 'groups' | 'all';
   readonly call: Permission<{ readonly args: Args }>;

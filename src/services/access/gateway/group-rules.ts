@@ -52,6 +52,16 @@ export interface Reference {
   readonly parent: ServedCollection;
 }
 
+/** Throws if the children of a group's rows would reach other groups, unless their rule says so. */
+export function checkChildGroup({ child, parent }: Reference): void {
+  if (child.group !== undefined || child.isShared) return;
+
+  throw new AccessError(
+    'invalid-argument',
+    `${child.context.name} refers to ${parent.context.name}, whose rows belong to groups, but its own rule has no group, so it is not limited to members. Add group with a field, or group: false if that is meant.`,
+  );
+}
+
 /** Keeps the references of a gateway's writes within a group. */
 export class GroupReferences {
   readonly all: readonly Reference[];

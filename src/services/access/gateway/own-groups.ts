@@ -13,7 +13,7 @@ const PAGE_SIZE_MAX = 1_000;
 export class HiddenRow extends Error {}
 
 /**
- * What an action with `reads: 'groups'` gets: a row of another group looks missing, but keeps its key. `fieldOf` returns
+ * What an action with `group` gets, unless it has `reads: 'all'`: a row of another group looks missing, but keeps its key. `fieldOf` returns
  * the group field of a collection.
  */
 export function ownGroups(user: User, fieldOf: (name: string) => string | undefined): RowsFilter {

@@ -11,6 +11,7 @@ import {
 import { isPerson, type User } from '../protocol/levels.ts';
 import { ClientRows } from './client-rows.ts';
 import { CopySource } from './copy-source.ts';
+import { CursorsSource } from './cursors-source.ts';
 import { copyDeliveries, Deliveries, type Member } from './deliveries.ts';
 import { itemsSince, keyEdit } from './differences.ts';
 import { denied } from './failures.ts';
@@ -192,7 +193,8 @@ export class Subscription implements Member {
 
   #setOwn(entry: Parameters<PresenceSource['set']>[2]): void {
     const source = this.#held?.value;
-    if (!(source instanceof PresenceSource) || this.topic.type !== 'presence') return;
+    const isPresence = source instanceof PresenceSource || source instanceof CursorsSource;
+    if (!isPresence || this.topic.type !== 'presence') return;
     if (entry) this.#own = null;
     // With the device in its name, no other device can replace the entry.
     source.set(this, `${this.#caller.device}/${this.topic.member}`, entry);
@@ -204,10 +206,15 @@ export function grantOf(services: Services, topic: Topic, user: User): Grant {
   try {
     if (topic.type === 'presence') {
       rules.checkPresence(topic.name, user);
-      return granted(
-        [topic.type, topic.name],
-        () => new PresenceSource(ring, topic.name, reporter),
-      );
+      const parts = [topic.type, topic.name];
+      const open = (): PresenceSource => new PresenceSource(ring, topic.name, reporter);
+      const scope = rules.cursorScope(topic.name, user);
+      if (scope.length === 0) return granted(parts, open);
+
+      return granted([...parts, scope], () => {
+        const { value, release } = services.sources.take(JSON.stringify(parts), open);
+        return new CursorsSource({ value: value as PresenceSource, release }, scope);
+      });
     }
     if (topic.type === 'reads') {
       return granted(sourceKey(topic, user), () => new ReadsSource(services, topic, user));

@@ -233,7 +233,7 @@ export class BatchWriter {
     const work: ActionWork = async own => {
       const start = () =>
         run(withIds(own, saved(action), this.#caller.device), result.value, context);
-      const value = await (reads === 'groups'
+      const value = await (group !== undefined && reads !== 'all'
         ? withFilter(own, rules.ownGroups(user), start)
         : start());
       // Here, because `guarded` may then give a creation id to a row that the action has only read.

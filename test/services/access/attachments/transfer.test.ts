@@ -359,7 +359,9 @@ describe('an edit that waits for its file', () => {
       device.cut();
       const file = await device.client.files.add(blobOf(10));
       await openArchive(device.client).clerk.file({ id: 'a', file }).saved;
-      expect(await codeOf(device.client.forget({ force: false }))).to.equal('unsent');
-      expect((await device.client.forget()).map(({ name }) => name)).to.deep.equal(['clerk.file']);
+      expect(await codeOf(device.client.forget())).to.equal('unsent');
+      expect((await device.client.forget({ force: true })).map(({ name }) => name)).to.deep.equal([
+        'clerk.file',
+      ]);
     }));
 });

@@ -42,6 +42,10 @@ export class Device {
     return this.#guest!.id;
   }
 
+  get keys(): CryptoKeyPair {
+    return this.#guest!.keys;
+  }
+
   get receivedBytes(): number {
     return this.received.reduce((sum, frame) => sum + frame.length, 0);
   }

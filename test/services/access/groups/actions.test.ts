@@ -48,51 +48,38 @@ function served(more: Pick<ActionRules<Args>, 'reads'>): ServeChoices {
   return { rules };
 }
 
-/** The warnings of `work`. */
-async function warningsOf(work: () => Promise<unknown>): Promise<string[]> {
-  const [warnings, { warn }] = [[] as string[], console];
-  console.warn = (text: string) => warnings.push(text);
-  await work().finally(() => (console.warn = warn));
-  return warnings;
-}
-
 describe('an action with a group', () => {
-  const ALL = ['a', 'a', 'a', 'b', false, 6];
+  const OWN = [undefined, 'c', 'c', 'e', true, 2];
   for (const [reads, found, ends] of [
-    ['groups', [undefined, 'c', 'c', 'e', true, 2], [false, 'not-found', 'duplicate']],
-    ['all', ALL, ['denied', 'denied', 'denied']],
-    [undefined, ALL, ['denied', 'denied', 'denied']],
+    ['groups', OWN, [false, 'not-found', 'duplicate']],
+    ['all', ['a', 'a', 'a', 'b', false, 6], ['denied', 'denied', 'denied']],
+    [undefined, OWN, [false, 'not-found', 'duplicate']],
   ] as const) {
-    it(`reads ${reads === 'groups' ? "its caller's groups" : 'all rows'} with reads: ${reads}`, async () => {
-      const warnings = await warningsOf(() =>
-        Club.run(
-          async (club, post) => {
-            const [own, other] = [
-              await post.gateway.groups.create(),
-              await post.gateway.groups.create(),
-            ];
-            const rows = ['a', 'b', 'c', 'd', 'e', 'f'].map(id => ({
-              id,
-              home: 'ce'.includes(id) ? own.id : other.id,
-            }));
-            await open(post.ring).bills.insertAll(rows);
-            const ann = await club.admit('reader');
-            await join(post, own.id, ann, 'writer');
-            const [look, ...writes] = open(ann.client).calls.map(
-              call => call({ home: own.id, id: 'a' }).committed,
-            );
-            expect(await look).to.deep.equal(found);
-            const outcomes = writes.map(end => end.catch((error: { code: string }) => error.code));
-            expect(await Promise.all(outcomes)).to.deep.equal(ends);
-            expect(await open(post.ring).bills.where({}).all()).to.deep.equal(rows);
-            post.errors.length = 0; // The gateway reports the errors with which rows refuse an action.
-          },
-          served(reads ? { reads } : {}),
-        ),
-      );
-      expect(warnings).to.have.length(reads ? 0 : 4);
-      for (const text of warnings) expect(text).to.include("Add reads: 'groups'");
-    });
+    it(`reads ${reads === 'all' ? 'all rows' : "its caller's groups"} with reads: ${reads}`, () =>
+      Club.run(
+        async (club, post) => {
+          const [own, other] = [
+            await post.gateway.groups.create(),
+            await post.gateway.groups.create(),
+          ];
+          const rows = ['a', 'b', 'c', 'd', 'e', 'f'].map(id => ({
+            id,
+            home: 'ce'.includes(id) ? own.id : other.id,
+          }));
+          await open(post.ring).bills.insertAll(rows);
+          const ann = await club.admit('reader');
+          await join(post, own.id, ann, 'writer');
+          const [look, ...writes] = open(ann.client).calls.map(
+            call => call({ home: own.id, id: 'a' }).committed,
+          );
+          expect(await look).to.deep.equal(found);
+          const outcomes = writes.map(end => end.catch((error: { code: string }) => error.code));
+          expect(await Promise.all(outcomes)).to.deep.equal(ends);
+          expect(await open(post.ring).bills.where({}).all()).to.deep.equal(rows);
+          post.errors.length = 0; // The gateway reports the errors with which rows refuse an action.
+        },
+        served(reads ? { reads } : {}),
+      ));
   }
 });
 
@@ -118,7 +105,7 @@ describe('a rule', () => {
       served({ reads: 'groups' }),
     ));
 
-  it('is refused if it is malformed, and warns of a collection that has left out its group', () =>
+  it('is refused if it is malformed, or has left out the group of a child', () =>
     Club.run(async (club, { ring }) => {
       const {
         bills,
@@ -133,15 +120,15 @@ describe('a rule', () => {
       expect(() =>
         allow(look, { call: 'writer', accepts, group: 'home', reads: 'own' as never }),
       ).to.throw("'groups' or 'all'");
-      const warned = (more: { group?: false }) => {
+      const serving = (more: { group?: false }) => {
         const notes = collection(ring, 'notes', { references: { bill: bills } });
         const rules = () => [
           allow(bills, { group: 'home' }),
           allow(notes, { read: 'reader', ...more }),
         ];
-        return warningsOf(() => club.serve(ring, { rules }));
+        return club.serve(ring, { rules });
       };
-      expect((await warned({})).join()).to.include('notes refers to bills');
-      expect(await warned({ group: false })).to.deep.equal([]);
+      expect(await serving({}).catch(String)).to.include('notes refers to bills');
+      await serving({ group: false });
     }));
 });

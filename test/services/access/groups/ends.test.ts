@@ -158,7 +158,7 @@ describe('the views of a client', () => {
       post.door.isDown = true;
       await tasks.insert({ id: 'pending', team: a, due: 1 });
       expect(shown[0]).to.deep.equal([1, 1]);
-      expect(await client.forget()).to.have.length(2);
+      expect(await client.forget({ force: true })).to.have.length(2);
       expect(shown).to.deep.equal([[0, 0], 'visitor']);
     }));
 

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { givenIdentity } from '../../../../src/services/access/client/identity.ts';
 import { live, outbox, Presence } from '../../../../src/services/collections/index.ts';
 import { codeOf } from '../../../support/errors.ts';
 import { expectWarning } from '../../../support/warnings.ts';
@@ -202,6 +203,29 @@ describe('the rows of groups', () => {
         await lose();
         await club.until(() => !isOnDisk());
       }
+    }));
+
+  it('leave the disk after a loss, also if only another tab has seen the gain', () =>
+    runTeams(async (club, post) => {
+      const { lost } = await teamsWith(post, { lost: [1] });
+      const device = await Device.admit(club, post, 'reader');
+      const isOnDisk = () => JSON.stringify([...device.disk.records]).includes('lost1');
+      await outbox(device.client).flush();
+      device.post = null;
+      device.cut();
+
+      const { keys } = device;
+      const identity = async () => ({ ...givenIdentity(keys), records: device.disk });
+      const otherTab = await club.connect({ keys, identity });
+      await join(post, lost, otherTab, 'reader');
+      openTeams(otherTab.client, true);
+      await club.until(isOnDisk);
+      await outbox(otherTab.client).flush();
+      await otherTab.client.close();
+      await post.gateway.groups.remove(lost, device.id);
+
+      device.post = post;
+      await club.until(() => !isOnDisk());
     }));
 
   it('are not sent by a gateway that has not heard of the removal yet', () =>

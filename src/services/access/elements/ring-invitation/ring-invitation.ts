@@ -5,6 +5,7 @@ import { BaseElement } from '../../../../elements/shared/base-element.ts';
 import { ACCESS_TEXTS } from '../../../../elements/texts/access.ts';
 import { Translator } from '../../../../elements/texts/translator.ts';
 import { codeOf } from '../../../../kit/errors.ts';
+import { withEngine } from '../../../collections/remote/client-side.ts';
 import type { Client } from '../../client/index.ts';
 import { groupOfSecret, isPerson } from '../../protocol/levels.ts';
 import { ClientController } from '../client-controller.ts';
@@ -14,6 +15,8 @@ import { describeFailure, type Key, type Words } from '../words.ts';
 
 interface View {
   readonly sentences: readonly Key[];
+  /** The names of the unsent edits that the sentences are about. */
+  readonly unsent?: readonly string[];
   readonly button?: readonly [label: Key, work: () => Promise<unknown>];
   /** Whether the invitation would give the user nothing. */
   readonly isSpare?: boolean;
@@ -38,6 +41,8 @@ export class RingInvitation extends BaseElement {
 
   readonly #words = new Translator(this, ACCESS_TEXTS);
   readonly #calls = new ClientController(this);
+  /** The names of the edits for which a client has refused to forget; empty if its outbox cannot be read. */
+  readonly #unsent = new WeakMap<Client, readonly string[]>();
 
   override connectedCallback(): void {
     super.connectedCallback();
@@ -52,8 +57,17 @@ export class RingInvitation extends BaseElement {
   protected override render(): TemplateResult | typeof nothing {
     const { client } = this;
     if (!client) return nothing;
-    const { sentences, button, isSpare } = this.#view(client, invitationIn(location.href));
-    const text = sentences.map(key => this.#words.text(key)).join(' ');
+    const {
+      sentences,
+      unsent = [],
+      button,
+      isSpare,
+    } = this.#view(client, invitationIn(location.href));
+    const values = {
+      count: unsent.length,
+      changes: this.#words.list([...new Set(unsent)], 'long'),
+    };
+    const text = sentences.map(key => this.#words.text(key, values)).join(' ');
     const { failure, isBusy } = this.#calls;
     return html`<p part="status" role="status">${text}</p>
       ${
@@ -78,6 +92,15 @@ export class RingInvitation extends BaseElement {
     if (status === 'closed') return { sentences: ['invitation.closed'] };
     if (user.isRemoved) {
       if (secret === null) return { sentences: ['invitation.removed'] };
+
+      const unsent = this.#unsent.get(client);
+      if (unsent) {
+        return {
+          sentences: [unsent.length > 0 ? 'invitation.unsent' : 'invitation.maybeUnsent'],
+          unsent,
+          button: ['invitation.discardButton', () => this.#forget(client, { force: true })],
+        };
+      }
       return {
         sentences: ['invitation.forget'],
         button: ['invitation.forgetButton', () => this.#forget(client)],
@@ -102,8 +125,22 @@ export class RingInvitation extends BaseElement {
     };
   }
 
-  async #forget(client: Client): Promise<void> {
-    await client.forget();
+  /** After a refusal, the element asks whether to discard the edits. So it does if the outbox is damaged. */
+  async #forget(client: Client, { force = false } = {}): Promise<void> {
+    try {
+      await client.forget({ force });
+    } catch (error) {
+      if (force) throw error;
+
+      this.#unsent.set(client, []);
+      if (codeOf(error) !== 'unsent') throw error;
+
+      const { rejected, pending } = await withEngine(client, engine => engine.readState());
+      const names = [...rejected, ...pending].map(({ name }) => name);
+      this.#unsent.set(client, names);
+      return;
+    }
+
     if (this.dispatchEvent(new Event('forgotten', { cancelable: true }))) location.reload();
   }
 

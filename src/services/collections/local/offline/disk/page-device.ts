@@ -6,7 +6,7 @@ import { leftError, OutboxError } from './errors.ts';
 import { Connection } from '../../../../../kit/connection.ts';
 import { WatchedLock } from '../../../../../kit/watched-lock.ts';
 
-/** `Tabring.forget` knows this name and that of the database, and that the keys of pending actions begin with `action/`. */
+/** `Tabring.forget` and a client's `forget` know this name, that of the database, and how the keys of actions begin. */
 const STORE = 'records';
 
 /** IndexedDB, a Web Lock and a broadcast channel, all of one name. */
