@@ -34,7 +34,7 @@ function join(sim: Simulation, hosts: readonly SimulatedPeer[]): void {
 
 /** Peers that keep the members of the group. */
 function keepers(sim: Simulation): SimulatedPeer[] {
-  const points = groupPoints(GROUP, 4);
+  const points = groupPoints(GROUP, sim.members[0]!.peer!.ring.state.terms!.degree);
   return sim.members.filter(host =>
     points.some(point => host.peer!.ring.state.isResponsible(point)),
   );
