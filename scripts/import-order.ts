@@ -81,10 +81,10 @@ const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
   bench: ['src', 'signaling', 'member', 'scripts'],
 };
 
-/** All that the signaling server imports: the frames, and its side of a vault, which the simulator runs too. */
+/** All that the signaling server imports: the frames, and its sides of the rendezvous and of a vault, which the simulator runs too. */
 const SERVER_PROTOCOLS = inFolder(
   '',
-  'core/kernel/bytes.ts core/kernel/codec.ts core/kernel/errors.ts runtime/bootstrap/shard.ts runtime/serial-queue.ts runtime/tunnel/frames.ts runtime/vault/log/damage.ts runtime/vault/frames.ts runtime/vault/log/record-cipher.ts runtime/vault/server/stored-log.ts runtime/vault/server/stored-view.ts runtime/vault/server/vault-server.ts runtime/vault/server/view-server.ts runtime/vault/view-protocol.ts',
+  'core/kernel/bytes.ts core/kernel/codec.ts core/kernel/errors.ts runtime/bootstrap/shard.ts runtime/rendezvous/desk.ts runtime/rendezvous/mark-store.ts runtime/rendezvous/mark.ts runtime/rendezvous/rendezvous.ts runtime/serial-queue.ts runtime/tunnel/frames.ts runtime/vault/log/damage.ts runtime/vault/frames.ts runtime/vault/log/record-cipher.ts runtime/vault/server/stored-log.ts runtime/vault/server/stored-view.ts runtime/vault/server/vault-server.ts runtime/vault/server/view-server.ts runtime/vault/view-protocol.ts',
 );
 
 /** A relative path after `from`, `import` or `import(`: values, types and dynamic imports alike. */

@@ -2,7 +2,7 @@ import type { RequestListener } from 'node:http';
 import type { Amounts } from './holdings.ts';
 import type { MarksOptions } from './marks.ts';
 import type { IceServer } from './protocol.ts';
-import type { RendezvousConfig } from './rendezvous.ts';
+import type { RendezvousConfig } from '../src/runtime/rendezvous/rendezvous.ts';
 import type { VaultOptions } from './vaults/vaults.ts';
 
 /** Options of `startSignaling`. */

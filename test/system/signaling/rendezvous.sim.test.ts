@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { Rendezvous, RENDEZVOUS_CONFIG, type Introduction } from '../../../signaling/rendezvous.ts';
+import {
+  Rendezvous,
+  RENDEZVOUS_CONFIG,
+  type Introduction,
+} from '../../../src/runtime/rendezvous/rendezvous.ts';
 import { seeded } from '../../elements/fixtures.ts';
 
 /**

@@ -4,7 +4,7 @@ import {
   Rendezvous,
   RENDEZVOUS_CONFIG,
   type RendezvousConfig,
-} from '../../../signaling/rendezvous.ts';
+} from '../../../src/runtime/rendezvous/rendezvous.ts';
 
 const { collectMs, graceMs, leaseMs, failureMs, freshMs } = RENDEZVOUS_CONFIG;
 

@@ -13,7 +13,7 @@ import { addressOf, Addresses } from '../../../signaling/addresses.ts';
 import { Admission } from '../../../signaling/admission.ts';
 import { Budget } from '../../../signaling/budget.ts';
 import { Holding } from '../../../signaling/holdings.ts';
-import { Rendezvous } from '../../../signaling/rendezvous.ts';
+import { Rendezvous } from '../../../src/runtime/rendezvous/rendezvous.ts';
 import { startSignaling, type SignalingServer } from '../../../signaling/server.ts';
 import { PageSocket } from '../../../signaling/tunnels/page-socket.ts';
 import { builtSignaling, temporaryFolder } from '../../support/runner/built.ts';

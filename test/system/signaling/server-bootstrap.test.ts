@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { RENDEZVOUS_CONFIG } from '../../../signaling/rendezvous.ts';
+import { RENDEZVOUS_CONFIG } from '../../../src/runtime/rendezvous/rendezvous.ts';
 import { long } from '../../support/scale.ts';
 import { isSettled, newNetwork, told, untilTold, withScene } from './bootstrap-tabs.ts';
 import { serveProxy } from './bad-servers.ts';

@@ -11,8 +11,6 @@ export type Member = {
 
 type PickOptions = {
   readonly asker: string;
-  /** The pages that are hidden on phones, and may have stopped. */
-  readonly hidden: { has(id: string): boolean };
   readonly now: number;
   readonly random: () => number;
   readonly contactCountMax: number;
@@ -21,7 +19,7 @@ type PickOptions = {
 };
 
 /**
- * A few members to contact, the most promising first: no hidden phones, then those that nobody failed to reach,
+ * A few members to contact, the most promising first: those that nobody failed to reach,
  * then those heard lately. Among equals the choice is random, so that newcomers do not all knock at one door.
  *
  * Some newcomers reach only one member. So the always-on peer always comes first. Without one, the member that most
@@ -29,24 +27,19 @@ type PickOptions = {
  */
 export function pickMembers(
   members: ReadonlyMap<string, Member>,
-  { asker, hidden, now, random, contactCountMax, freshMs, failureMs }: PickOptions,
+  { asker, now, random, contactCountMax, freshMs, failureMs }: PickOptions,
 ): readonly string[] {
   const ranked = [...members]
     .filter(([id]) => id !== asker)
     .map(([id, member]) => ({
       id,
       member,
-      isHidden: Number(hidden.has(id)),
       failureCount: now - member.failedAt > failureMs ? 0 : member.failureCount,
       staleness: Math.floor((now - member.heardAt) / freshMs),
       lot: random(),
     }));
   ranked.sort(
-    (a, b) =>
-      a.isHidden - b.isHidden ||
-      a.failureCount - b.failureCount ||
-      a.staleness - b.staleness ||
-      a.lot - b.lot,
+    (a, b) => a.failureCount - b.failureCount || a.staleness - b.staleness || a.lot - b.lot,
   );
   const alwaysOn = ranked.find(({ member }) => member.isAlwaysOn);
   const mostReached = ranked.toSorted((a, b) => b.member.reachedCount - a.member.reachedCount)[0];

@@ -52,12 +52,15 @@ export type Subject = {
 /** What a newcomer says of itself. */
 export type Claims = {
   readonly holdsStore: boolean;
+  readonly isAlwaysOn?: boolean | undefined;
+  /** The page must not found, because the network's data is somewhere else. */
+  readonly isBarred?: boolean;
 };
 
 /** What a member says of itself. `reached`: the members to which its first contacts have opened. */
 export type MemberClaims = {
-  readonly isAlwaysOn?: boolean;
-  readonly reached?: readonly string[];
+  readonly isAlwaysOn?: boolean | undefined;
+  readonly reached?: readonly string[] | undefined;
 };
 
 export type Introduction =
@@ -66,9 +69,8 @@ export type Introduction =
   | {
       readonly type: 'wait';
       readonly waitMs: number;
-      readonly isMarked?: true;
-      /** Set with `isMarked` unless `isHolderAway` is. It makes a page of 0.9.0 wait. */
-      readonly isAlwaysOnAway?: true;
+      /** All candidates are barred. */
+      readonly isBarred?: true;
       readonly isHolderAway?: true;
     };
 
@@ -76,7 +78,7 @@ export type Introduction =
 export type Full = { readonly type: 'full' };
 
 /** The order in which candidates found: a higher rank first. */
-const RANKS = { newDevice: 0, holder: 1 };
+const RANKS = { barred: 0, newDevice: 1, alwaysOn: 2, holder: 3 };
 
 type Candidate = { readonly rank: number; readonly since: number; askedAt: number };
 type Ranked = { readonly id: string; readonly rank: number; readonly since: number };
@@ -93,8 +95,6 @@ type Network = {
   readonly holders: Set<string>;
   /** Until when a holder whose websocket has closed is expected back. */
   reservedUntil: number;
-  /** The peer of each connected page that is hidden on a phone. */
-  readonly hidden: Map<string, string>;
 };
 
 /** A page that reloads must fetch its code and open its store, so it is expected for this many times `graceMs`. */
@@ -116,8 +116,8 @@ const WAIT_MS_MIN = 20;
  *    before `quietUntil`.
  * 3. A page is in one network, and in it one of: candidate, joiner, founder, member.
  * 4. Networks, members and candidates are bounded; a network that nobody is in is forgotten.
- * 5. In a marked network, only a page with a store is named founder.
- * 6. The same holds while a page with a store is connected, or has just closed.
+ * 5. A barred page is not named founder.
+ * 6. While a page with a store is connected, or has just closed, only a page with a store is named founder.
  *
  * A founder is taken for dead when its lease has run out. If it was only asleep, and says later that
  * it is a member, there may be two rings: it is listed, so that they can find each other.
@@ -125,7 +125,6 @@ const WAIT_MS_MIN = 20;
 export class Rendezvous {
   readonly #config: RendezvousConfig;
   readonly #random: () => number;
-  readonly #isMarked: (network: string) => boolean;
   readonly #networks = new Map<string, Network>();
   readonly #networkOf = new Map<string, string>();
   readonly #startedAt: number;
@@ -134,12 +133,9 @@ export class Rendezvous {
     readonly config?: Partial<RendezvousConfig>;
     readonly random: () => number;
     readonly now: number;
-    /** Whether the network has data: see `MarkTable`. Default: none has. */
-    readonly isMarked?: (network: string) => boolean;
   }) {
     this.#config = { ...RENDEZVOUS_CONFIG, ...options.config };
     this.#random = options.random;
-    this.#isMarked = options.isMarked ?? (() => false);
     this.#startedAt = options.now;
   }
 
@@ -162,7 +158,10 @@ export class Rendezvous {
     if (subject.holdsStore) network.holders.add(subject.id);
     else network.holders.delete(subject.id);
     if (network.members.size > 0) return this.#sendToMembers(network, subject.id, now);
-    if (network.founder?.id === subject.id) return this.#renew(network.founder, now);
+    if (network.founder?.id === subject.id) {
+      if (!subject.isBarred) return this.#renew(network.founder, now);
+      network.founder = null;
+    }
     network.joiners.delete(subject.id);
     this.#addCandidate(network, subject, now);
     return this.#decide(network, subject, now);
@@ -222,14 +221,10 @@ export class Rendezvous {
     this.#leave(id, now);
   }
 
-  /** A page on a phone says whether it is hidden. */
-  setHidden(
-    id: string,
-    { peer, isHidden }: { readonly peer: string; readonly isHidden: boolean },
-  ): void {
-    const network = this.#networks.get(this.#networkOf.get(id) ?? '');
-    if (isHidden) network?.hidden.set(id, peer);
-    else network?.hidden.delete(id);
+  /** The network's data is gone, so the pages that have closed are not expected back. */
+  release(name: string): void {
+    const network = this.#networks.get(name);
+    if (network) network.reservedUntil = 0;
   }
 
   /** A page's websocket was closed with a goodbye, perhaps for a reload. */
@@ -293,7 +288,6 @@ export class Rendezvous {
         quietUntil,
         holders: new Set(),
         reservedUntil: 0,
-        hidden: new Map(),
       };
       this.#networks.set(subject.network, network);
     }
@@ -307,7 +301,6 @@ export class Rendezvous {
     this.#networkOf.delete(id);
     if (name === undefined || network === undefined) return;
     this.#remove(network, id);
-    network.hidden.delete(id);
     if (network.holders.delete(id)) {
       network.reservedUntil = now + RELOAD_GRACES * this.#config.graceMs;
     }
@@ -355,7 +348,7 @@ export class Rendezvous {
     candidates.set(id, { rank, since: known?.since ?? now, askedAt: now });
   }
 
-  #decide(network: Network, { id, network: name }: Subject, now: number): Introduction {
+  #decide(network: Network, { id }: Subject, now: number): Introduction {
     const { collectMs, pollMs } = this.#config;
     if (network.founder !== null || network.joiners.size > 0) return wait(pollMs);
     if (now < network.quietUntil) return wait(network.quietUntil - now);
@@ -364,13 +357,10 @@ export class Rendezvous {
     const collectedAt = best.since + collectMs;
     // Nobody goes before a page with a store, so there is nobody to wait for.
     if (best.rank < RANKS.holder && now < collectedAt) return wait(collectedAt - now);
-    const marked = this.#isMarked(name) && ({ isMarked: true } as const);
     if (best.rank < RANKS.holder && expectsHolder(network, now)) {
-      return { type: 'wait', waitMs: pollMs, isHolderAway: true, ...marked };
+      return { type: 'wait', waitMs: pollMs, isHolderAway: true };
     }
-    if (best.rank < RANKS.holder && marked) {
-      return { type: 'wait', waitMs: WAIT_MS_MAX, isAlwaysOnAway: true, ...marked };
-    }
+    if (best.rank === RANKS.barred) return { type: 'wait', waitMs: WAIT_MS_MAX, isBarred: true };
     if (best.id !== id) return wait(pollMs);
     network.candidates.delete(id);
     network.founder = { id, renewedAt: now };
@@ -385,7 +375,6 @@ export class Rendezvous {
   #pick(network: Network, asker: string, now: number): readonly string[] {
     return pickMembers(network.members, {
       asker,
-      hidden: network.hidden,
       now,
       random: this.#random,
       ...this.#config,
@@ -408,8 +397,10 @@ function wait(waitMs: number): Introduction {
   return { type: 'wait', waitMs: Math.min(Math.max(Math.ceil(waitMs), WAIT_MS_MIN), WAIT_MS_MAX) };
 }
 
-function rankOf({ holdsStore }: Claims): number {
-  return holdsStore ? RANKS.holder : RANKS.newDevice;
+function rankOf({ holdsStore, isAlwaysOn, isBarred }: Claims): number {
+  if (isBarred) return RANKS.barred;
+  if (holdsStore) return RANKS.holder;
+  return isAlwaysOn ? RANKS.alwaysOn : RANKS.newDevice;
 }
 
 /** The candidate of the highest rank that asked first. */
