@@ -11,7 +11,7 @@ import { traced } from '../tour/traced.ts';
 import { ACCOUNTS, Bank, keyOf } from './bank.ts';
 import { BankPage } from './page.ts';
 
-const OPTIONS = { placement: 'spread', mayContinue: false } as const;
+const OPTIONS = { placement: 'spread' } as const;
 const TOUR_AMOUNT = 10;
 
 function option(account: string): HTMLOptionElement {

@@ -83,7 +83,7 @@ async function close(ring: Tabring): Promise<void> {
 
 function start(): void {
   customElements.define('hotel-view', HotelView);
-  const peer = joinPage('control', { placement: 'spread', mayContinue: false });
+  const peer = joinPage('control', { placement: 'spread' });
   peer.ringRole = 'member';
   peer.addEventListener('ringready', ({ ring }) => {
     document.title = `${peerName(ring.id)} · control room · tabring`;

@@ -17,8 +17,8 @@ export function pageOptions(defaultNetwork: string): PageOptions {
     // By default the library links tabs of one browser without WebRTC. The demo is meant to show WebRTC.
     localLinks: links === 'always' || links === 'never' ? links : 'fallback',
     version,
-    // A browser that arrives while all others are closed founds a second network, which merges later. A page's keys are
-    // its own bookkeeping, and fit only together: a visitor's choice for one account would change the bank's total.
+    // Two networks merge if the server has lost its marks, or was added later. A page's keys are its own bookkeeping,
+    // and fit only together: a visitor's choice for one account would change the bank's total.
     onMerge: ({ mine, theirs = mine }) => theirs,
   };
 }

@@ -41,7 +41,7 @@ function showName(ring: Tabring): void {
 /**
  * Starts the frame, and joins with the page's `<tab-ring>`. Its events fire after this function has returned. Pages that
  * show how the ring works ask for spread placement: by default one tab would hold all replicas of its browser.
- * Pages with money or bookings pass `mayContinue: false`.
+ * A page that shows how changes merge passes `mayContinue: true`.
  */
 export function joinPage(
   defaultNetwork: string,

@@ -14,7 +14,7 @@ import { answerSummaries, showTogether } from './together.ts';
 /** A ring cannot list its keys, so the page stores the list as a value. */
 const LIST_KEY = 'demo/keys';
 const FIRST_KEY = 'greeting';
-const OPTIONS = { placement: 'spread', onMerge: mergeLists } as const;
+const OPTIONS = { placement: 'spread', mayContinue: true, onMerge: mergeLists } as const;
 
 const element = joinPage('demo', OPTIONS);
 const picture = new Picture('ring');

@@ -5,7 +5,7 @@ import { showEndIfKilled } from '../frame/sudden-end.ts';
 import { MetersPage } from './page.ts';
 
 function start(): void {
-  const peer = joinPage('meters', { mayContinue: false });
+  const peer = joinPage('meters');
   find('#running', HTMLInputElement).checked = !new URLSearchParams(location.search).has('idle');
   let page = new AbortController();
   peer.addEventListener('ringerror', () => page.abort());

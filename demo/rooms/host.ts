@@ -37,7 +37,6 @@ export async function startHost(options: PageOptions, device?: string): Promise<
   // Without a secret, a guest could join the ring as a peer, whom no rule binds.
   const ring = await Tabring.join({
     ...options,
-    mayContinue: false,
     secret: await kept(`rooms secret ${options.network}`),
   });
   find('ring-status', RingStatusElement).ring = ring;

@@ -8,7 +8,7 @@ import { ShopTab } from './shop-tab.ts';
 import { ShopPage } from './views/shop-page.ts';
 
 function start(): void {
-  const peer = joinPage('shop', { mayContinue: false });
+  const peer = joinPage('shop');
   const page = find('shop-page', ShopPage);
   let work = new AbortController();
   peer.addEventListener('ringready', ({ ring }) => {

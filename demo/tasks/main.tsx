@@ -12,7 +12,7 @@ import { ReaderBoard } from './reader-board.tsx';
 import { boardOptions, isShared, redirectToNewBoard, SharedBoard } from './shared-board.tsx';
 import { StoredData } from './stored-data.tsx';
 
-const options = boardOptions(pageOptions('tasks'));
+const options = { ...boardOptions(pageOptions('tasks')), mayContinue: true };
 
 function App() {
   const { ring, error } = useRing(options);

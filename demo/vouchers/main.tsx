@@ -15,7 +15,7 @@ async function open(space: Space): Promise<void> {
 }
 
 function start(): void {
-  const peer = joinPage('vouchers', { mayContinue: false });
+  const peer = joinPage('vouchers');
   const root = createRoot(find('main', HTMLElement));
   peer.addEventListener('ringready', ({ ring }) => {
     document.title = `${peerName(ring.id)} · vouchers · tabring`;

@@ -12,7 +12,6 @@ const ring = await Tabring.join({
   secret: 'choose a secret of your own',
   signaling: '/signaling',
   vault: true,
-  mayContinue: false,
 });
 const pages = openDocuments(ring, 'pages');
 

@@ -46,7 +46,7 @@ describe('the end of a ring in a page', function () {
       await leaver.leave({ timeoutMs: 40_000 });
       expect(await visitor.get('key')).to.equal('kept');
       await visitor.close();
-      const back = await join({ network, store: 'indexeddb' });
+      const back = await join({ network, store: 'indexeddb', mayContinue: true });
       await until(() => back.missing?.canContinue === true);
       await back.continueWithout();
       expect(await back.get('key')).to.equal('kept');

@@ -30,7 +30,7 @@ async function expectAll(ring: Tabring): Promise<void> {
 
 /** The tab returns alone. It must not found an empty network, and can continue with all values. */
 async function expectLastCopy(sim: Simulation, left: Tabring): Promise<void> {
-  const back = await sim.reload(left);
+  const back = await sim.join({ network: 'closing', mayContinue: true }, { tab: left });
   expect(back.id).to.equal(left.id);
   await expectCode(back.get('key 0'), 'no-majority');
   await sim.sleep(120_000);

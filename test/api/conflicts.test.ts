@@ -4,7 +4,7 @@ import type { Conflict, JoinOptions, KeyMerge, Tabring } from '../../src/index.t
 import { collection } from '../../src/services/collections/index.ts';
 import { objects, RingObject } from '../../src/services/objects/index.ts';
 import { expectCode } from '../support/errors.ts';
-import { JOIN, World } from '../support/world.ts';
+import { CONTINUING, World } from '../support/world.ts';
 
 const Card = v.object({ id: v.string(), title: v.string(), note: v.string(), count: v.number() });
 const card = (id: string) => ({ id, title: id, note: '', count: 0 });
@@ -37,7 +37,7 @@ interface Story {
 }
 
 function apart({ options, forGood = false, ...story }: Story): Promise<void> {
-  const world = new World({ join: { ...JOIN, ...options } });
+  const world = new World({ join: { ...CONTINUING, ...options } });
   return world.sim.drive(
     async () => {
       const rings = await world.joinAll(3);

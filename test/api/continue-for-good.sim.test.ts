@@ -5,7 +5,7 @@ import { collection } from '../../src/services/collections/index.ts';
 import { objects, RingObject } from '../../src/services/objects/index.ts';
 import { queue } from '../../src/services/queues/index.ts';
 import { isLong } from '../support/scale.ts';
-import { untilWhole, World } from '../support/world.ts';
+import { CONTINUING, untilWhole, World } from '../support/world.ts';
 
 class Counter extends RingObject<{ n: number }> {
   static readonly type = 'counter';
@@ -25,7 +25,7 @@ function app(ring: Tabring) {
 }
 
 function run(seed: number, test: (world: World) => Promise<void>): Promise<void> {
-  const world = new World({ seed, slotCount: isLong ? 16 : 4 });
+  const world = new World({ join: CONTINUING, seed, slotCount: isLong ? 16 : 4 });
   return world.sim.drive(() => test(world), { withinMs: 900_000 });
 }
 

@@ -3,7 +3,7 @@ import { inspectSlots } from '../../src/api/monitoring/inspect-slots.ts';
 import { partsOfRings } from '../../src/api/tabring.ts';
 import { learningReplicas } from '../../src/core/replication/views/slot-table.ts';
 import type { Tabring } from '../../src/index.ts';
-import { NETWORK, until, untilWhole, World } from '../support/world.ts';
+import { CONTINUING, NETWORK, until, untilWhole, World } from '../support/world.ts';
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `key ${i}`);
 
@@ -16,7 +16,7 @@ function isLearning(ring: Tabring): boolean {
 
 /** The always-on peer loses its disk while the fourth copy of some slots moves from Ann to Bob. */
 function duringMove(story: (world: World, ann: Tabring, bob: Tabring) => Promise<void>) {
-  const world = new World({ slotCount: 16, network: NETWORK });
+  const world = new World({ join: CONTINUING, slotCount: 16, network: NETWORK });
   return world.sim.drive(async () => {
     const server = await world.join({ role: 'always-on' });
     const bob = await world.join({ role: 'guest' });
@@ -52,7 +52,7 @@ describe('the number of disks, when an always-on peer is lost during a move', ()
 
 describe('the number of disks, when an always-on peer is lost after all moves', () => {
   it('leaves out a former owner, which has dropped its copy', () => {
-    const world = new World({ slotCount: 16, network: NETWORK });
+    const world = new World({ join: CONTINUING, slotCount: 16, network: NETWORK });
     return world.sim.drive(async () => {
       const ann = await world.join();
       await world.join();

@@ -1,13 +1,11 @@
 import { expect } from 'chai';
 import { codeOf, inHome, WITHOUT_VAULT } from '../runtime/vault/home.ts';
 
-const STRICT = { mayContinue: false };
-
-describe('mayContinue: false', () => {
+describe('a tab without the option mayContinue', () => {
   it(
-    'keeps a tab waiting for a missing one',
+    'keeps waiting for a missing one',
     inHome(async ({ sim }) => {
-      const options = { ...WITHOUT_VAULT, ...STRICT, role: 'member' } as const;
+      const options = { ...WITHOUT_VAULT, role: 'member' } as const;
       const ann = await sim.join(options);
       const bob = await sim.join(options);
       await ann.put('k', 1);
@@ -26,7 +24,7 @@ describe('mayContinue: false', () => {
   it(
     'waits for a server that is down, and mends a log that is gone',
     inHome(async home => {
-      const ann = await home.open(STRICT);
+      const ann = await home.open();
       await ann.put('k', 1);
       await home.sim.sleep(5_000);
       home.sim.stopSignaling();
@@ -45,11 +43,11 @@ describe('mayContinue: false', () => {
   );
 
   it(
-    "must be a boolean, and excludes onMajorityLoss: 'continue'",
+    "refuses a value that is no boolean, and false with onMajorityLoss: 'continue'",
     inHome(async home => {
       for (const options of [
         { mayContinue: 'false' as never },
-        { ...STRICT, onMajorityLoss: 'continue' } as const,
+        { mayContinue: false, onMajorityLoss: 'continue' } as const,
       ]) {
         expect(await codeOf(home.open(options))).to.equal('invalid-argument');
       }

@@ -8,7 +8,7 @@ describe('a peer that has lost its ring and finds another one', () => {
   it('ends its writes before it restarts', () => {
     const sim = new Simulation({ seed: 1, slotCount: 8, hasCodec: true, hasManyFounders: true });
     const open = async (browser: string): Promise<Tabring> => {
-      const ring = await sim.join({ network: 'club' }, { browser });
+      const ring = await sim.join({ network: 'club', mayFound: 'always' }, { browser });
       await sim.sleep(8_000);
       return ring;
     };

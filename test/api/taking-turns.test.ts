@@ -64,7 +64,7 @@ describe('people who take turns', () => {
   it('continue from their own replica after hearing of later owners who are offline', () => {
     const group = new Group();
     const { rings, sim } = group;
-    return group.run({}, async () => {
+    return group.run({ mayContinue: true }, async () => {
       await group.open('ann', 'bob', 'cem');
       const witness = await sim.join({ network: 'turns', role: 'guest' });
       sim.crash(rings.ann);
@@ -84,11 +84,11 @@ describe('people who take turns', () => {
   it('continue from their own replica after meeting one later owner, who leaves', () => {
     const group = new Group();
     const { rings, sim } = group;
-    return group.run({}, async () => {
+    return group.run({ mayContinue: true }, async () => {
       await group.open('ann', 'bob', 'cem');
       await group.close('bob');
       await sim.sleep(200_000);
-      const dia = await sim.join({ network: 'turns', role: 'member' });
+      const dia = await sim.join({ network: 'turns', role: 'member', mayContinue: true });
       await sim.sleep(200_000);
       for (const ring of [rings.ann, rings.cem, dia]) sim.crash(ring);
       await group.open('cem', 'bob');
@@ -104,7 +104,7 @@ describe('people who take turns', () => {
   it('rejoin the network from a continuation that has lost its own majority', () => {
     const group = new Group();
     const { rings, sim } = group;
-    return group.run({}, async () => {
+    return group.run({ mayContinue: true }, async () => {
       await group.open('bob', 'cem');
       await Promise.all([rings.bob.continueWithout(), rings.cem.continueWithout()]);
       await sim.sleep(30_000);
@@ -118,7 +118,7 @@ describe('people who take turns', () => {
   it('do not revive a merged network with a store that the merge has emptied', () => {
     const group = new Group();
     const { rings, sim } = group;
-    return group.run({}, async () => {
+    return group.run({ mayContinue: true }, async () => {
       await group.open('bob', 'cem');
       await Promise.all([rings.bob.continueWithout(), rings.cem.continueWithout()]);
       await sim.sleep(30_000);
@@ -140,7 +140,7 @@ describe('people who take turns', () => {
   it('observe a row that the network gets only after the merge', () => {
     const group = new Group();
     const { rings, sim } = group;
-    return group.run({}, async () => {
+    return group.run({ mayContinue: true }, async () => {
       await group.open('bob');
       await rings.bob.continueWithout();
       const shown = new Map<string, Value | undefined>();

@@ -460,7 +460,7 @@ describe('<tab-ring>', () => {
     page.add(element);
     await until(() => joins.asked.length === 1, 'asked');
     await shows('Connecting');
-    const away = new TabringError('always-on-away', 'away');
+    const away = new TabringError('data-away', 'away');
     joins.asked[0]!.onObstacle!(away);
     await shows('Waiting for the device that keeps the data');
     open();

@@ -38,16 +38,18 @@ describe('A network that is marked as having an always-on peer (simulated)', () 
       const joins = [1, 2, 3].map(() => sim.join({ ...CLUB, onObstacle }));
       await sim.sleep(20_000);
       expect(sim.memberCount).to.equal(0);
-      expect(obstacles).to.deep.equal(Array(3).fill('always-on-away'));
+      expect(obstacles).to.deep.equal(Array(3).fill('data-away'));
       await sim.reload(peer);
       for (const ring of await Promise.all(joins)) expect(await ring.get('hall')).to.equal('Ann');
     }));
 
-  it('is replaced by an empty one without the mark', async () => {
+  it('is replaced by an empty one only on request, without that mark', async () => {
     const sim = simulate(['another']);
     await sim.drive(async () => {
       await bookAndStop(sim);
-      expect(await (await sim.join(CLUB)).get('hall')).to.equal(undefined);
+      expect(await (await sim.join({ ...CLUB, mayFound: 'always' })).get('hall')).to.equal(
+        undefined,
+      );
     });
   });
 
@@ -70,17 +72,21 @@ describe('A network that is marked as having an always-on peer (simulated)', () 
       expect((await sim.reload(ann)).status).to.equal('alone');
     }));
 
-  it('ends the wait at the timeout or the signal, and refuses those that may not found', () =>
+  it('ends the wait at the timeout or the signal, also of those that may not found', () =>
     drive(async sim => {
       await bookAndStop(sim);
       const late = await sim.join({ ...CLUB, timeoutMs: 5_000 }).catch((error: unknown) => error);
       expect(late).to.have.property('code', 'timeout');
-      expect(late).to.have.property('message').that.includes('always-on peer');
+      expect(late).to.have.property('message').that.includes('this network has data');
       const abort = new AbortController();
       void sim.sleep(5_000).then(() => abort.abort());
       expect(await outcomeOf(sim, { ...CLUB, signal: abort.signal })).to.equal('aborted');
-      expect(await outcomeOf(sim, { ...CLUB, role: 'guest' })).to.equal('nobody-there');
-      expect(await outcomeOf(sim, { ...CLUB, mayFound: false })).to.equal('nobody-there');
+      expect(await outcomeOf(sim, { ...CLUB, role: 'guest', timeoutMs: 5_000 })).to.equal(
+        'timeout',
+      );
+      expect(await outcomeOf(sim, { ...CLUB, mayFound: false, timeoutMs: 5_000 })).to.equal(
+        'timeout',
+      );
     }));
 
   it('keeps a running page that has lost its store waiting, beyond the timeout of a join', () =>
@@ -95,7 +101,7 @@ describe('A network that is marked as having an always-on peer (simulated)', () 
       sim.tabOf(ann).store.wipe();
       sim.close(peer);
       await sim.sleep(100_000);
-      expect([ann.status, ...problems]).to.deep.equal(['joining', 'always-on-away']);
+      expect([ann.status, ...problems]).to.deep.equal(['joining', 'data-away']);
       await sim.reload(peer);
       expect(await ann.get('hall')).to.equal('Ann');
     }));
@@ -129,16 +135,6 @@ describe('A network that is marked as having an always-on peer (simulated)', () 
       await sim.reload(peer);
       expect(await (await bob).get('hall')).to.equal('Ann');
     }));
-
-  it('takes a token only from an always-on peer, and only a long one', async () => {
-    const signalingToken = 'a token of the operator';
-    const sim = simulate();
-    expect(await outcomeOf(sim, { ...CLUB, signalingToken })).to.equal('invalid-argument');
-    expect(await outcomeOf(sim, { ...ALWAYS_ON, signalingToken: 'a' })).to.equal(
-      'invalid-argument',
-    );
-    expect(await outcomeOf(sim, { ...ALWAYS_ON, signalingToken })).to.equal('alone');
-  });
 
   it('refuses a mark that is not a list of names', () => {
     expect(() => simulate('club' as never)).to.throw(TypeError, 'array of network names');

@@ -1,6 +1,13 @@
 import { expect } from 'chai';
 import type { JoinOptions, Tabring } from '../../src/index.ts';
-import { JOIN, NETWORK, untilWhole, World, type WorldOptions } from '../support/world.ts';
+import {
+  CONTINUING,
+  JOIN,
+  NETWORK,
+  untilWhole,
+  World,
+  type WorldOptions,
+} from '../support/world.ts';
 
 const LOCAL = { consistency: 'local' } as const;
 
@@ -123,7 +130,7 @@ describe("the holder of a browser's cells (simulated)", () => {
       for (const browser of ['bob', 'cy', 'di', 'ed']) owners.push(await world.open(browser));
       await owners[0]!.put('key', 1);
       await owners[0]!.partition('rows').put('row', 2);
-      const [first, second] = [await world.open('ann'), await world.open('ann')];
+      const [first, second] = [await world.open('ann'), await world.open('ann', CONTINUING)];
       const host = await world.open('ann', { role: 'host' });
       host.setRole('guest');
       await world.sim.sleep(120_000);
@@ -177,7 +184,7 @@ describe("the holder of a browser's cells (simulated)", () => {
       simulate(async world => {
         const { sim } = world;
         const others = [await world.open('bob'), await world.open('cy')];
-        const rings = [await world.open('ann'), await world.open('ann')];
+        const rings = [await world.open('ann', CONTINUING), await world.open('ann', CONTINUING)];
         await rings[0]!.put('key', 1);
         world.cut(...others);
         await sim.sleep(10_000);

@@ -132,7 +132,7 @@ describe('Simulation.join', () => {
         await sim.sleep(20_000);
         expect([await reloaded.get('k'), await bob.get('k')]).to.deep.equal(['old', 'new']);
       },
-      { vault: true, secret: 'the secret of this group' },
+      { vault: true, secret: 'the secret of this group', mayContinue: true },
     ));
 
   it('loses a store in memory with its page', () =>
@@ -168,25 +168,29 @@ describe('Simulation.join', () => {
     }));
 
   it('continues without a majority, also after a reload, and merges when it is back', () =>
-    withRings(4, async (sim, a, b) => {
-      await a.put('old', 1);
-      await sim.sleep(1_000);
-      const formerId = a.id;
-      sim.partition([[a.id]]);
-      await sim.sleep(30_000);
-      await a.continueWithout();
-      expect(a.id).not.to.equal(formerId);
-      await Promise.all([a.put('a', 2), b.put('b', 3)]);
-      const again = await sim.reload(a);
-      expect(again.snapshot().hosted.map(({ id }) => id)).to.deep.equal([formerId]);
-      sim.heal();
-      await sim.sleep(90_000);
-      for (const ring of [again, b]) {
-        const values = await Promise.all(['old', 'a', 'b'].map(key => ring.get(key)));
-        expect(values).to.deep.equal([1, 2, 3]);
-      }
-      expect([again.snapshot().hosted, sim.liveCount]).to.deep.equal([[], 4]);
-    }));
+    withRings(
+      4,
+      async (sim, a, b) => {
+        await a.put('old', 1);
+        await sim.sleep(1_000);
+        const formerId = a.id;
+        sim.partition([[a.id]]);
+        await sim.sleep(30_000);
+        await a.continueWithout();
+        expect(a.id).not.to.equal(formerId);
+        await Promise.all([a.put('a', 2), b.put('b', 3)]);
+        const again = await sim.reload(a);
+        expect(again.snapshot().hosted.map(({ id }) => id)).to.deep.equal([formerId]);
+        sim.heal();
+        await sim.sleep(90_000);
+        for (const ring of [again, b]) {
+          const values = await Promise.all(['old', 'a', 'b'].map(key => ring.get(key)));
+          expect(values).to.deep.equal([1, 2, 3]);
+        }
+        expect([again.snapshot().hosted, sim.liveCount]).to.deep.equal([[], 4]);
+      },
+      { mayContinue: true },
+    ));
 
   it('holds the timers of a paused or frozen page, and rejoins after a freeze', () =>
     withRings(3, async (sim, a, b) => {

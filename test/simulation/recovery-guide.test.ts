@@ -5,7 +5,7 @@ import { Simulation } from '../../src/simulation/index.ts';
 import { BLOCKS } from '../project/documentation/pages.ts';
 import { EPOCH_MS } from '../support/storm.ts';
 import { expectWarning } from '../support/warnings.ts';
-import { JOIN, until, untilWhole } from '../support/world.ts';
+import { FORKING, CONTINUING, until, untilWhole } from '../support/world.ts';
 
 /*
  * Goal: the examples of the pages on recovery do what they say. In a healthy ring their handlers are never called, so
@@ -32,8 +32,8 @@ describe(`the examples of ${PAGES.join(' and ')}`, () => {
   it('continue without the missing tabs', () => {
     const sim = new Simulation({ seed: 1, slotCount: 16 });
     const story = async (): Promise<void> => {
-      await sim.join({ ...JOIN, label: 'Ann' });
-      const ring = await sim.join(JOIN);
+      await sim.join({ ...CONTINUING, label: 'Ann' });
+      const ring = await sim.join(CONTINUING);
       await untilWhole(sim);
       sim.partition([[ring.id]]);
       while (!ring.missing) await sim.sleep(1_000);
@@ -47,7 +47,7 @@ describe(`the examples of ${PAGES.join(' and ')}`, () => {
 
   it('add up the likes of both sides, and let a person resolve the other conflicts', () => {
     const sim = new Simulation({ seed: 1, slotCount: 16 });
-    const Tabring = { join: (options: JoinOptions) => sim.join({ ...options, ...JOIN }) };
+    const Tabring = { join: (options: JoinOptions) => sim.join({ ...options, ...CONTINUING }) };
     const story = async (): Promise<void> => {
       const warnings: unknown[][] = [];
       const console = { warn: (...parts: unknown[]) => warnings.push(parts) };
@@ -89,7 +89,7 @@ describe(`the examples of ${PAGES.join(' and ')}`, () => {
   it('keep all rows that three founders have stored under one key', () => {
     const sim = new Simulation({ seed: 1, slotCount: 16, hasManyFounders: true });
     const found = async (title: string) => {
-      const ring = await sim.join(JOIN);
+      const ring = await sim.join(FORKING);
       const tasks = collection<{ id: string; title: string }>(ring, 'tasks');
       await tasks.insert({ id: '1', title });
       return { ring, tasks };
@@ -122,7 +122,7 @@ describe(`the examples of ${PAGES.join(' and ')}`, () => {
       return run('ring.observeConflicts', { ring: watched, tasks: collection(ring, 'tasks') });
     };
     const found = async (title: string): Promise<Tabring> => {
-      const ring = await sim.join(JOIN);
+      const ring = await sim.join(FORKING);
       const rows = Array.from({ length: 25 }, (_, id) => ({ id: `${id}`, title }));
       await collection(ring, 'tasks').insertAll(rows);
       return ring;
@@ -143,7 +143,7 @@ describe(`the examples of ${PAGES.join(' and ')}`, () => {
   it('neither drop an edit nor double a row after a continuation for good', () => {
     const sim = new Simulation({ seed: 1, slotCount: 4, epochMs: EPOCH_MS });
     const open = async () => {
-      const ring = await sim.join(JOIN);
+      const ring = await sim.join(CONTINUING);
       const tasks = collection(ring, 'tasks');
       await run('ring.observeConflicts', { ring, tasks });
       const drafts = await run<typeof tasks>('editedAt', { ring, collection }, 'drafts');

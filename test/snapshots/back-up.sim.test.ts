@@ -4,7 +4,7 @@ import type { Tabring } from '../../src/index.ts';
 import type { Simulation } from '../../src/simulation/index.ts';
 import { backUp, verifySnapshot, type SnapshotProgress } from '../../src/snapshots/index.ts';
 import { codeOf, errorOf } from '../support/errors.ts';
-import { until, untilWhole, withRings, World } from '../support/world.ts';
+import { CONTINUING, FORKING, until, untilWhole, withRings, World } from '../support/world.ts';
 import { bytesOf, captureCount, keysOf, nextId } from './world.ts';
 
 const KIB = 1_024;
@@ -154,7 +154,7 @@ describe('backUp', () => {
     }));
 
   it('fences nothing without a majority, and works again after continuing', () =>
-    withRings({ count: 4 }, async ([ring, ...others], sim) => {
+    withRings({ count: 4, join: CONTINUING }, async ([ring, ...others], sim) => {
       await untilWhole(sim);
       for (const other of others) sim.crash(other);
       const failing = codeOf(bytesOf(backUp(ring, { timeoutMs: 8_000 })));
@@ -168,7 +168,7 @@ describe('backUp', () => {
     }));
 
   it('is busy while another network is merged into this one', async () => {
-    const world = new World({ hasManyFounders: true });
+    const world = new World({ hasManyFounders: true, join: FORKING });
     const { sim } = world;
     await sim.drive(async () => {
       const older = await world.join();

@@ -9,7 +9,7 @@ import { queue } from '../../src/services/queues/index.ts';
 import { MAGIC } from '../../src/snapshots/format.ts';
 import { backUp, verifySnapshot } from '../../src/snapshots/index.ts';
 import { codeOf } from '../support/errors.ts';
-import { JOIN, SPREAD, untilWhole, World } from '../support/world.ts';
+import { CONTINUING, JOIN, SPREAD, untilWhole, World } from '../support/world.ts';
 import { bytesOf, restoredTab } from './world.ts';
 
 class Counter extends RingObject<{ n: number }> {
@@ -39,7 +39,7 @@ async function continueAlone(world: World, ring: Tabring, others: readonly Tabri
 
 describe('a snapshot of a continuation', () => {
   it('says so, and replaces both the continuation and the network that it continues', () => {
-    const world = new World({ hasManyFounders: true, config: { settledMs: 0 } });
+    const world = new World({ join: CONTINUING, hasManyFounders: true, config: { settledMs: 0 } });
     const { sim } = world;
     const test = async (): Promise<void> => {
       const [ring, ...others] = await world.joinAll(4);
@@ -90,7 +90,11 @@ describe('a snapshot of a continuation', () => {
   });
 
   it('says what it lacks, and restores only when asked to, as continuing for good would', () => {
-    const world = new World({ hasManyFounders: true, slotCount: 16, join: SPREAD });
+    const world = new World({
+      hasManyFounders: true,
+      slotCount: 16,
+      join: { ...SPREAD, mayContinue: true },
+    });
     const { sim } = world;
     const open = (ring: Tabring) =>
       Array.from({ length: 8 }, (_, at) =>

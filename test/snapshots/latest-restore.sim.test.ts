@@ -3,7 +3,7 @@ import { mock } from 'node:test';
 import type { Tabring } from '../../src/index.ts';
 import { backUp, type RestoreOptions } from '../../src/snapshots/index.ts';
 import { EPOCH_MS } from '../support/storm.ts';
-import { JOIN, World } from '../support/world.ts';
+import { CONTINUING, World } from '../support/world.ts';
 import { bytesOf, restoredTab } from './world.ts';
 
 const DAY_MS = 86_400_000;
@@ -13,7 +13,7 @@ class Shop extends World {
   backup: Uint8Array = new Uint8Array();
 
   static run(test: (shop: Shop, first: Tabring) => Promise<void>): Promise<void> {
-    const shop = new Shop({ epochMs: EPOCH_MS, hasManyFounders: true });
+    const shop = new Shop({ join: CONTINUING, epochMs: EPOCH_MS, hasManyFounders: true });
     const story = async (): Promise<void> => {
       const first = await shop.join();
       await first.put('key', 'backup');
@@ -28,7 +28,7 @@ class Shop extends World {
     await this.sim.sleep(DAY_MS);
     const clock = mock.method(Date, 'now', () => EPOCH_MS + this.sim.nowMs + aheadMs);
     const restoring = restoredTab(this.sim, this.backup, { replace: true, ...options });
-    return this.sim.join(JOIN, await restoring.finally(() => clock.mock.restore()));
+    return this.sim.join(CONTINUING, await restoring.finally(() => clock.mock.restore()));
   }
 
   /** Writes, and closes the tab. */

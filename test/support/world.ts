@@ -13,6 +13,12 @@ export const JOIN = { network: 'simulated', role: 'member' } as const;
 /** For tests in which keys must have different owners. */
 export const SPREAD = { ...JOIN, placement: 'spread' } as const;
 
+/** For tests in which tabs continue without the missing ones. */
+export const CONTINUING = { ...JOIN, mayContinue: true } as const;
+
+/** For tests in which a new device also founds a second network, although the first one has data. */
+export const FORKING = { ...CONTINUING, mayFound: 'always' } as const;
+
 /** A round trip of 50 ms. */
 export const NETWORK = { latency: { type: 'uniform', minMs: 24, maxMs: 26 } } as const;
 

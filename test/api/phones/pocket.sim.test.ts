@@ -66,7 +66,7 @@ describe('a hidden phone', () => {
   });
 
   it('keeps a copy of the data that it has handed to a visitor', () => {
-    const room = new Room();
+    const room = new Room({ join: { network: 'room', mayContinue: true } });
     return room.play(2, async ([ann, bob]) => {
       room.sim.lock(ann, FOR_EVER);
       await room.sim.sleep(20_000);
@@ -213,7 +213,7 @@ describe('a newcomer, while the only phone with the data is locked,', () => {
       assert.equal(await (await joining).get('board'), 'e4');
       assert.deepEqual(
         obstacles.map(({ code }) => code),
-        ['phone-away'],
+        ['data-away'],
       );
     }));
 
@@ -221,16 +221,17 @@ describe('a newcomer, while the only phone with the data is locked,', () => {
     afterLock(async room => {
       await assert.rejects(room.join({ timeoutMs: 5_000 }), {
         code: 'timeout',
-        message: /a phone/,
+        message: /this network has data/,
       });
       const left = new AbortController();
       room.sim.after(5_000, () => left.abort());
       await assert.rejects(room.join({ signal: left.signal }), { code: 'aborted' });
     }));
 
-  it('founds the network after five minutes', () =>
+  it('founds another network only on request', () =>
     afterLock(async room => {
-      assert.equal(Math.round((await room.time(room.join())) / 1_000), 286);
+      const ring = await room.join({ mayFound: 'always' });
+      assert.equal(await ring.get('board'), undefined);
     }));
 
   it('does not wait with a vault', () =>
@@ -239,13 +240,4 @@ describe('a newcomer, while the only phone with the data is locked,', () => {
       assert.ok((await room.time(joining)) < 1_500);
       assert.equal(await (await joining).get('board'), 'e4');
     }, true));
-
-  it('does not wait for a phone that has closed its ring', () => {
-    const room = new Room();
-    return room.play(1, async ([ann]) => {
-      room.sim.lock(ann, FOR_EVER);
-      await ann.close();
-      assert.ok((await room.time(room.join())) < 15_000);
-    });
-  });
 });

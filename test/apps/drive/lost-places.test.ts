@@ -6,6 +6,7 @@ import { listConflict } from '../../../src/kit/conflicts.ts';
 import { Collection } from '../../../src/services/collections/collection.ts';
 import { rowKey } from '../../../src/services/collections/model/index-entry.ts';
 import { until } from '../../services/queues/world.ts';
+import { FORKING } from '../../support/world.ts';
 import { withDrives } from './world.ts';
 
 function placeless(...times: number[]): Row {
@@ -51,7 +52,7 @@ describe('a file that has lost its place in a merge', () => {
         await until(simulation, async () => (await lineages.size()).rows === 1);
         expect((await ring.conflicts()).map(({ other }) => other)).to.eql([placeless(3)]);
       },
-      { simulation: { hasManyFounders: true } },
+      { simulation: { hasManyFounders: true, join: FORKING } },
     ).finally(() => (prototype.conflicts = conflicts));
   });
 });

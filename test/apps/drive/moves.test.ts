@@ -3,6 +3,7 @@ import { drive, type Drive } from '../../../src/apps/drive/index.ts';
 import { Tree } from '../../../src/apps/drive/tree.ts';
 import { codeOf, range, until } from '../../services/queues/world.ts';
 import { long, seedsTo } from '../../support/scale.ts';
+import { CONTINUING, FORKING } from '../../support/world.ts';
 import { collect, expectTree, pathsOf, rowsOf, textOf, withDrives, withPins } from './world.ts';
 
 /*
@@ -103,7 +104,7 @@ describe('crossing moves', () => {
           const needed = (await rowsOf(ann)).flatMap(row => row.versions.map(({ file }) => file));
           expect(await pinned()).to.have.members(needed);
         },
-        { simulation: { seed } },
+        { simulation: { seed, join: CONTINUING } },
       ),
     );
   }
@@ -142,6 +143,6 @@ describe('drives of networks that were founded apart', () => {
         expect(await conflicts()).to.have.length(1);
         await until(simulation, async () => (await conflicts()).length === 0);
       },
-      { simulation: { hasManyFounders: true } },
+      { simulation: { hasManyFounders: true, join: FORKING } },
     ));
 });

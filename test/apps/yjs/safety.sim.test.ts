@@ -31,7 +31,7 @@ class Page {
   }
 
   static async open(home: Home, tab?: Parameters<Home['open']>[1]): Promise<Page> {
-    return new Page(home, await home.open({ mayContinue: false }, tab));
+    return new Page(home, await home.open({}, tab));
   }
 
   get notes() {

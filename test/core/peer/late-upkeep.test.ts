@@ -32,7 +32,7 @@ describe('peers whose upkeep code loads late', () => {
     const { sim, server } = withLateCode();
     await sim.drive(async () => {
       const host = await sim.join({ network: 'late', role: 'always-on' });
-      const tab = await sim.join({ network: 'late', role: 'member' });
+      const tab = await sim.join({ network: 'late', role: 'member', mayContinue: true });
       await tab.put('before', 1);
       await sleep(host, 30_000);
       expect(await host.get('before')).to.equal(1);

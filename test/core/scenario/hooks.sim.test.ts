@@ -9,7 +9,7 @@ import type {
   TabringError,
 } from '../../../src/index.ts';
 import { Deferred } from '../../../src/runtime/wait.ts';
-import { withRings } from '../../support/world.ts';
+import { CONTINUING, withRings } from '../../support/world.ts';
 import { errorOf, expectCode, tabringCodeOf } from '../../support/errors.ts';
 
 const WORLD = { slotCount: 16, hasCodec: true };
@@ -271,7 +271,7 @@ describe('the context of a handler (simulated)', () => {
 
 describe('lineage (simulated)', () => {
   it('changes with a continuation and its merge, and voids versions and reads of the former one', () =>
-    withRings({ ...WORLD, count: 4 }, async ([alice, bob], sim) => {
+    withRings({ ...WORLD, count: 4, join: CONTINUING }, async ([alice, bob], sim) => {
       const first = alice.lineage.id;
       await alice.put('a', 1);
       const events: LineageChangeEvent[] = [];

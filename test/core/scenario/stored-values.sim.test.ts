@@ -13,7 +13,7 @@ import { isLong } from '../../support/scale.ts';
 import { AUTO } from './helpers.ts';
 
 const LAYOUT = { journalBytes: 1_000, blockBytes: 400, largeBytes: 50, cacheBytes: 0 };
-const JOIN = { network: 'stored', role: 'member' } as const;
+const JOIN = { network: 'stored', role: 'member', mayContinue: true } as const;
 const KEYS = Array.from({ length: 24 }, (_, i) => `key ${i}`);
 
 const large = (text: string): string => text.padEnd(100, '.');
@@ -124,7 +124,7 @@ describe('large values, which stay on disk', () => {
         [String(mine), String(theirs)].sort().join();
       const first = await sim.join({ ...JOIN, onLineageConflict });
       sim.partition([[first.id], ['peer-0002' as PeerId]]);
-      const second = await sim.join({ ...JOIN, onLineageConflict });
+      const second = await sim.join({ ...JOIN, mayFound: 'always', onLineageConflict });
       await Promise.all([first.put('key', large('a')), second.put('key', large('b'))]);
       await sim.sleep(2_000);
       sim.heal();

@@ -7,7 +7,7 @@ import { collection, outbox } from '../../../src/services/collections/index.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
 import { bytesOf } from '../../snapshots/world.ts';
 import { long } from '../../support/scale.ts';
-import { codeOf, inHome, type Home } from './home.ts';
+import { inContinuingHome, codeOf, inHome, type Home } from './home.ts';
 import { compacting, outcome, Person, rowsOf, type Work } from './people.ts';
 
 /** Ann and Bob have both seen four rows and two keys. */
@@ -334,7 +334,7 @@ describe('a new generation of a vault', () => {
 describe('a page with a copy', () => {
   it(
     'opens while the server is down, shows its data, and continues',
-    inHome(async home => {
+    inContinuingHome(async home => {
       const ann = await home.open();
       await ann.put('k', 1);
       await home.sim.sleep(3_000);

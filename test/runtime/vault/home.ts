@@ -17,14 +17,18 @@ const EPOCH_MS = 1.8e12;
 /** The one-way delay between tabs, and to the server. */
 export const DELAY_MS = 30;
 
+export type HomeOptions = Partial<SimulationOptions> & Pick<JoinOptions, 'mayContinue'>;
+
 /** Simulated people who share a network with a vault. */
 export class Home {
   readonly sim: Simulation;
   readonly problems: TabringError[] = [];
   /** The secret with which pages open. */
   secret = HOME.secret;
+  readonly #join: JoinOptions;
 
-  constructor(options: Partial<SimulationOptions> = {}) {
+  constructor({ mayContinue, ...options }: HomeOptions = {}) {
+    this.#join = { ...HOME, mayContinue };
     const network = { latency: { type: 'uniform', minMs: DELAY_MS, maxMs: DELAY_MS } } as const;
     this.sim = new Simulation({
       seed: 1,
@@ -42,7 +46,10 @@ export class Home {
 
   /** Opens the page on a new device, or again in the tab of `ring`. */
   async open(options: Partial<JoinOptions> = {}, tab?: Tabring | SimulatedPeer): Promise<Tabring> {
-    const ring = await this.sim.join({ ...HOME, secret: this.secret, ...options }, tab && { tab });
+    const ring = await this.sim.join(
+      { ...this.#join, secret: this.secret, ...options },
+      tab && { tab },
+    );
     ring.on('problem', ({ error }) => this.problems.push(error));
     return ring;
   }
@@ -79,11 +86,16 @@ export class Home {
   }
 }
 
-export function inHome(work: (home: Home) => Promise<void>, options?: Partial<SimulationOptions>) {
+export function inHome(work: (home: Home) => Promise<void>, options?: HomeOptions) {
   return async (): Promise<void> => {
     const home = new Home(options);
     await home.sim.drive(() => work(home), { withinMs: 1_000 * DAY_MS });
   };
+}
+
+/** A home whose pages may continue. Mending an unusable vault does not need that. */
+export function inContinuingHome(work: (home: Home) => Promise<void>, options?: HomeOptions) {
+  return inHome(work, { ...options, mayContinue: true });
 }
 
 export function codeOf(call: Promise<unknown>): Promise<string> {

@@ -50,7 +50,7 @@ class MishapStorm {
 
   constructor(seed: number, isVerbose: boolean) {
     const network = { latency: { type: 'uniform', minMs: 5, maxMs: 60 } } as const;
-    this.home = new Home({ seed, network, degree: degreeOf(seed) });
+    this.home = new Home({ seed, network, degree: degreeOf(seed), mayContinue: true });
     this.#random = this.home.sim.random.fork();
     const time = (): string => (this.home.sim.nowMs / 1_000).toFixed(1);
     this.#log = text => isVerbose && console.log(time(), text);

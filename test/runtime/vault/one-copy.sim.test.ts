@@ -6,7 +6,7 @@ import { collection } from '../../../src/services/collections/index.ts';
 import { SimulatedShelf } from '../../../src/simulation/world/simulated-shelf.ts';
 import { readSnapshot } from '../../../src/snapshots/index.ts';
 import { snapshotOfStore } from '../../../src/snapshots/store-snapshot.ts';
-import { codeOf, HOME, inHome, type Home } from './home.ts';
+import { inContinuingHome, codeOf, HOME, inHome, type Home } from './home.ts';
 
 const LOCAL = { consistency: 'local' } as const;
 const MEMBER = { role: 'member' } as const;
@@ -67,7 +67,7 @@ describe("a browser's copy of a vault", () => {
 
   it(
     'serves local reads and a continuation on a day without the server',
-    inHome(async home => {
+    inContinuingHome(async home => {
       const { sim } = home;
       const { ann, bob } = await annAndBob(home);
       await home.night(bob, ann);
@@ -96,7 +96,7 @@ describe("a browser's copy of a vault", () => {
 
   it(
     "serves another browser's continuation, and the tab that has adopted its holder",
-    inHome(async home => {
+    inContinuingHome(async home => {
       const { sim } = home;
       const ann = await sim.join(HOME, { browser: 'ann' });
       const sibling = await sim.join(HOME, { browser: 'ann' });
@@ -151,7 +151,7 @@ describe("a browser's copy of a vault", () => {
 
   it(
     'waits for a disk that fails, instead of continuing without the data',
-    inHome(async home => {
+    inContinuingHome(async home => {
       const { bob } = await annAndBob(home);
       home.sim.stopSignaling();
       expect(await codeOf(bob.get('k'))).to.equal('no-majority');
@@ -279,7 +279,7 @@ describe('a line of 64 kbit/s', () => {
 
   it(
     'carries a copy to a tab that continues, for longer than the default timeout',
-    inHome(
+    inContinuingHome(
       async home => {
         const timeoutMs = 600_000;
         const ann = await home.open();

@@ -1,7 +1,7 @@
 // The server of a vault is down, or its log is not the one that was written. The tabs are simulated.
 import { expect } from 'chai';
 import type { SimulatedLog } from '../../../src/simulation/world/simulated-vault.ts';
-import { codeOf, DELAY_MS, inHome, type Home } from './home.ts';
+import { inContinuingHome, codeOf, DELAY_MS, inHome, type Home } from './home.ts';
 
 type Harm = (log: SimulatedLog, earlier: Uint8Array[]) => void;
 
@@ -39,7 +39,7 @@ describe('an unusable vault', () => {
   for (const [name, [harm, cause]] of Object.entries(HARMS)) {
     it(
       `names ${name}, and is replaced by continuing for good`,
-      inHome(async home => {
+      inContinuingHome(async home => {
         const ann = await home.open({}, (await harmed(home, harm)).ann);
         expect(await codeOf(ann.get('k'))).to.equal('no-majority');
         expect(home.problems.map(({ code }) => code)).to.eql(['vault-unusable']);
@@ -134,7 +134,7 @@ describe('an intact vault', () => {
   for (const forGood of [false, true]) {
     it(
       `loses no write if a tab continues${forGood ? ' for good' : ''} while it is out of reach`,
-      inHome(async home => {
+      inContinuingHome(async home => {
         const { sim } = home;
         const ann = await home.open();
         await ann.put('first', 1);
@@ -162,7 +162,7 @@ describe('an intact vault', () => {
   for (const isAlone of [true, false]) {
     it(
       `answers the first call of a tab that continued yesterday, ${isAlone ? 'alone' : 'beside another'}`,
-      inHome(async home => {
+      inContinuingHome(async home => {
         const ann = await home.open();
         await ann.put('k', 1);
         home.sim.stopSignaling();

@@ -5,7 +5,7 @@ import { givenIdentity } from '../../../src/services/access/client/identity.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
 import { bytesOf, nextId, restoredTab } from '../../snapshots/world.ts';
 import { codeOf } from '../../support/errors.ts';
-import { JOIN } from '../../support/world.ts';
+import { FORKING, JOIN } from '../../support/world.ts';
 import { Club, text, type Post } from './club.ts';
 import { RawClient } from './raw-client.ts';
 
@@ -42,7 +42,7 @@ describe('a gateway', () => {
   it('waits for a review after continueWithout, and keeps removals when the network reunites', () =>
     Club.run(async (club, main) => {
       await club.join();
-      const apart = await club.serve(await club.join());
+      const apart = await club.serve(await club.join({ mayContinue: true }));
       const [ann, bob] = [
         await club.admit('writer', { via: [apart] }),
         await club.admit('writer', { via: [apart] }),
@@ -226,6 +226,6 @@ describe('a gateway', () => {
         expect(await first.gateway.people.list()).to.have.length(1);
       },
       {},
-      APART,
+      { ...APART, join: FORKING },
     ));
 });

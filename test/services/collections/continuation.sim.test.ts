@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { collection } from '../../../src/services/collections/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
 import { long } from '../../support/scale.ts';
-import { JOIN, untilWhole } from '../../support/world.ts';
+import { CONTINUING, untilWhole } from '../../support/world.ts';
 
 const ROW = v.object({ id: v.number(), state: v.string(), text: v.optional(v.string()) });
 type Row = v.InferOutput<typeof ROW>;
@@ -33,7 +33,7 @@ async function diverge(
   await sim.drive(
     async () => {
       const rings = [];
-      for (let count = 0; count < 4; count++) rings.push(await sim.join(JOIN));
+      for (let count = 0; count < 4; count++) rings.push(await sim.join(CONTINUING));
       await untilWhole(sim);
       const [ring, alone] = [rings[0]!, rings[3]!];
       const [stays, continues] = [ring, alone].map(each =>

@@ -8,7 +8,7 @@ import { Layout } from '../../../src/services/collections/ring/layout.ts';
 import { WHOLE, type SortedMap } from '../../../src/services/collections/ring/runs/sorted-map.ts';
 import { KEY_END } from '../../../src/services/collections/model/sort-key.ts';
 import { seedsTo } from '../../support/scale.ts';
-import { JOIN, untilWhole, World } from '../../support/world.ts';
+import { CONTINUING, untilWhole, World } from '../../support/world.ts';
 
 /*
  * Goal: after `continueWithout({ forGood: true })` without some slots, a collection has exactly the rows of which a
@@ -80,7 +80,7 @@ function isInGap(id: number, gaps: readonly RowGap[]): boolean {
 
 describe('a collection whose network continues for good without some slots', () => {
   it('is reported as wholly lost by an object that has never seen it, if another object of the tab has', () => {
-    const world = new World({ slotCount: 16, join: { ...JOIN, placement: 'spread' } });
+    const world = new World({ slotCount: 16, join: { ...CONTINUING, placement: 'spread' } });
     const { sim } = world;
     const test = async (): Promise<void> => {
       const [ring, ...others] = await world.joinAll(8);
@@ -102,7 +102,7 @@ describe('a collection whose network continues for good without some slots', () 
   });
 
   it('takes in lost rows that an earlier merge had brought, but no rescued row that was deleted since', () => {
-    const world = new World({ slotCount: 16, join: { ...JOIN, placement: 'spread' } });
+    const world = new World({ slotCount: 16, join: { ...CONTINUING, placement: 'spread' } });
     const { sim } = world;
     const ids = IDS.slice(0, 10);
     const test = async (): Promise<void> => {
@@ -150,7 +150,11 @@ describe('a collection whose network continues for good without some slots', () 
 
   for (const seed of seedsTo(5)) {
     it(`serves the rows that are left, reports the gaps, and takes in rows that return (seed ${seed})`, () => {
-      const world = new World({ seed, slotCount: 16, join: { ...JOIN, placement: 'spread' } });
+      const world = new World({
+        seed,
+        slotCount: 16,
+        join: { ...CONTINUING, placement: 'spread' },
+      });
       const { sim } = world;
       const test = async (): Promise<void> => {
         const [ring, ...others] = await world.joinAll(8);

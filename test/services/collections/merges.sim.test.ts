@@ -8,7 +8,7 @@ import {
 import type { Tabring } from '../../../src/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
 import { restoredStubs } from '../../support/stubs.ts';
-import { JOIN, untilWhole } from '../../support/world.ts';
+import { FORKING, untilWhole } from '../../support/world.ts';
 
 const ROW = v.object({
   id: v.string(),
@@ -63,10 +63,10 @@ function merge(
 ): Promise<void> {
   const sim = new Simulation({ seed: 1, slotCount: 16, hasManyFounders: true });
   const story = async (): Promise<void> => {
-    const first = await sim.join(JOIN);
+    const first = await sim.join(FORKING);
     await bookingsOf(first).insertAll(rows.older);
     sim.close(first);
-    const younger = open(await sim.join(JOIN));
+    const younger = open(await sim.join(FORKING));
     await younger.bookings.insertAll(rows.younger);
     const apart = younger.ring.lineage.id;
     sim.partition([[younger.ring.id]]);
@@ -126,7 +126,7 @@ describe('a collection after a merge', () => {
       merge(rows, async ({ sim, younger }) => {
         await untilWhole(sim);
         await younger.ring.leave();
-        const bookings = bookingsOf(await sim.join(JOIN));
+        const bookings = bookingsOf(await sim.join(FORKING));
         await check(bookings);
         assert.deepEqual(await ids(bookings), ['ann', 'bob']);
       }));
@@ -143,7 +143,7 @@ describe('a collection after a merge', () => {
       rows,
       async ({ sim }) => {
         await sim.sleep(10_000);
-        assert.deepEqual(await ids(bookingsOf(await sim.join(JOIN))), ['ann', 'bob']);
+        assert.deepEqual(await ids(bookingsOf(await sim.join(FORKING))), ['ann', 'bob']);
       },
       tabOf,
     ));
@@ -186,7 +186,7 @@ describe('a row that loses a unique value in a merge', () => {
       assert.deepEqual(await bookings.get('same key'), older[1]);
       assert.equal((await bookings.get('required'))?.name, undefined);
 
-      const later = bookingsOf(await sim.join(JOIN));
+      const later = bookingsOf(await sim.join(FORKING));
       assert.deepEqual(sorted(await later.conflicts()), expected);
       await later.update('required', { name: 'Ann 2' });
       assert.equal(await later.resolveConflict('required'), true);
@@ -208,7 +208,7 @@ describe('a row that loses a unique value in a merge', () => {
       { older, younger },
       async ({ sim }) => {
         await sim.sleep(20_000);
-        await listening(await sim.join(JOIN)).bookings.ready();
+        await listening(await sim.join(FORKING)).bookings.ready();
         await sim.sleep(5_000);
         assert.deepEqual(told.map(sorted), [expected, expected, expected]);
       },
@@ -221,7 +221,7 @@ describe('a row that loses a unique value in a merge', () => {
     const sim = new Simulation({ seed: 1, slotCount: 16 });
     const story = async (): Promise<void> => {
       const rings: Tabring[] = [];
-      for (let count = 0; count < 4; count++) rings.push(await sim.join(JOIN));
+      for (let count = 0; count < 4; count++) rings.push(await sim.join(FORKING));
       const [former, alone] = [unobserving(rings[0]!), unobserving(rings[3]!)];
       await former.bookings.insert(booking('ann'));
       await untilWhole(sim);

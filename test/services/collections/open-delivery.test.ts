@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { deliveryName, inboxOf } from '../../../src/core/replication/lineage/changes/names.ts';
 import { DELIVERIES } from '../../../src/kit/changes.ts';
 import { readPending } from '../../../src/services/collections/ring/merges/row-steps.ts';
-import { until, withRings } from '../../support/world.ts';
+import { CONTINUING, until, withRings } from '../../support/world.ts';
 
 describe('a delivery that has not ended', () => {
   it('keeps its records, although its sender counts as merged after a continuation for good', () =>
-    withRings({ count: 2 }, async ([other, ring], sim) => {
+    withRings({ count: 2, join: CONTINUING }, async ([other, ring], sim) => {
       const from = ring.lineage.id;
       sim.crash(other);
       await until(sim, () => ring.missing?.canContinue === true, { withinMs: 60_000 });

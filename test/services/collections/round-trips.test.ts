@@ -8,7 +8,7 @@ import { inPlace, PLACES } from '../../api/places.ts';
 import { bytesOf, entriesOf } from '../../snapshots/world.ts';
 import { codeOf } from '../../support/errors.ts';
 import { seedsTo } from '../../support/scale.ts';
-import { JOIN, NETWORK, until, untilWhole, withRings } from '../../support/world.ts';
+import { FORKING, JOIN, NETWORK, until, untilWhole, withRings } from '../../support/world.ts';
 
 const ROW = v.object({ id: v.string(), room: v.string() });
 
@@ -88,10 +88,10 @@ describe('tabs that write rows without a pause', () => {
         hasCodec: false,
       });
       const story = async (): Promise<void> => {
-        const first = await sim.join(JOIN);
+        const first = await sim.join(FORKING);
         await bookingsOf(first).ready();
         sim.close(first);
-        const younger = await sim.join(JOIN);
+        const younger = await sim.join(FORKING);
         await bookingsOf(younger).insert({ id: 'merged', room: 'attic' });
         const apart = younger.lineage.id;
         sim.close(younger);

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import * as v from 'valibot';
 import type { Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
-import { World } from '../../support/world.ts';
+import { CONTINUING, World } from '../../support/world.ts';
 
 const Task = v.object({
   id: v.string(),
@@ -18,7 +18,7 @@ type Story = Record<'seen' | 'bob' | 'cem', Fields> & { readonly unseen?: Fields
 
 /** Cem's continuation merges into Bob's, which has the older copy. Then both return to Ann. */
 function reunite(story: Story): Promise<{ task: unknown; losers: unknown[] }> {
-  const world = new World();
+  const world = new World({ join: CONTINUING });
   const { sim } = world;
   const tasksOf = (ring: Tabring) => collection(ring, 'tasks', { row: Task });
   const run = async () => {

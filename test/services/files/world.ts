@@ -8,9 +8,14 @@ import {
   type FilesOptions,
 } from '../../../src/services/files/index.ts';
 import type { Tabring } from '../../../src/index.ts';
-import type { Simulation, SimulationOptions } from '../../../src/simulation/index.ts';
+import type { Simulation } from '../../../src/simulation/index.ts';
 import { codesOf } from '../../support/errors.ts';
-import { JOIN, NETWORK, World } from '../../support/world.ts';
+import {
+  JOIN,
+  NETWORK,
+  World,
+  type WorldOptions as SimulatedWorldOptions,
+} from '../../support/world.ts';
 
 export { sample } from '../../../bench/files/sample.ts';
 export { JOIN, NETWORK, PIECE_BYTES };
@@ -33,7 +38,7 @@ export interface FilesWorld {
 export interface WorldOptions {
   /** Options of `openFiles`, for all tabs or by the tab's number. */
   readonly files?: FilesOptions | ((index: number) => FilesOptions);
-  readonly simulation?: Partial<SimulationOptions>;
+  readonly simulation?: SimulatedWorldOptions;
   /** Of each disk. Default 4 GB. */
   readonly capacityBytes?: number;
   /** The limit of virtual time. Default: an hour. */
@@ -51,7 +56,7 @@ export async function simulateFiles(
 ): Promise<string> {
   const { files: given = {}, capacityBytes = 4e9, withinMs = 3_600_000 } = options;
   const defaults = { slotCount: 16, hasCodec: true, network: NETWORK };
-  const { sim: simulation } = new World({ ...defaults, ...options.simulation });
+  const { sim: simulation, joinOptions } = new World({ ...defaults, ...options.simulation });
   const rings: Tabring[] = [];
   const files: Files[] = [];
   const volumes: MemoryVolume[] = [];
@@ -59,7 +64,7 @@ export async function simulateFiles(
   const open: FilesWorld['open'] = async (own, shared) => {
     const known = shared ? volumes.indexOf(shared) : -1;
     const browser = `browser-${known < 0 ? volumes.length : known}`;
-    const ring = await simulation.join(JOIN, { browser });
+    const ring = await simulation.join(joinOptions, { browser });
     const { environment } = ring;
     const volume = shared ?? new MemoryVolume({ environment, capacityBytes, isDurable: true });
     const disk = new MemoryDisk(volume);

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { PeerId } from '../../../src/index.ts';
 import { refTo, type Space } from '../../../src/services/objects/index.ts';
+import { CONTINUING, FORKING } from '../../support/world.ts';
 import { Counter, HOSTING, Log } from './classes.ts';
 import { codeOf, inWorld, replicated, Spaces } from './world.ts';
 
@@ -103,7 +104,7 @@ describe('two networks', () => {
   const tab = { classes: [Counter, Summed, Log] };
 
   it('adopt, merge or set aside the objects of the other', async () => {
-    const world = new Spaces({ hasCodec: true, hasManyFounders: true });
+    const world = new Spaces({ hasCodec: true, hasManyFounders: true, join: FORKING });
     const { sim } = world;
     const [summed, only, log] = [refTo(Summed, 's'), refTo(Counter, 'only'), refTo(Log, 'log')];
     await sim.drive(async () => {
@@ -140,18 +141,22 @@ describe('two networks', () => {
   });
 
   it('are read-only in a network that continues without a majority', () =>
-    replicated([tab, tab, tab, tab], async ([a, b, c, d], world) => {
-      await d.get(A).add(1);
-      await world.sim.sleep(3_000);
-      world.sim.partition([[a.ring.id, b.ring.id, c.ring.id]]);
-      await world.until(() => d.ring.missing?.canContinue, 30_000);
-      await d.ring.continueWithout();
-      expect(await codeOf(d.get(A).add(1))).to.equal('no-majority');
-      expect(await codeOf(d.ring.transaction(tx => d.in(tx, A).add(1)))).to.equal('no-majority');
-      expect(await d.get(A).value()).to.equal(1);
-      expect(await a.get(A).add(1)).to.equal(2);
-      world.sim.heal();
-      await world.until(() => !d.ring.lineage.isContinuation, 60_000);
-      expect(await d.get(A).add(1)).to.equal(3);
-    }));
+    replicated(
+      [tab, tab, tab, tab],
+      async ([a, b, c, d], world) => {
+        await d.get(A).add(1);
+        await world.sim.sleep(3_000);
+        world.sim.partition([[a.ring.id, b.ring.id, c.ring.id]]);
+        await world.until(() => d.ring.missing?.canContinue, 30_000);
+        await d.ring.continueWithout();
+        expect(await codeOf(d.get(A).add(1))).to.equal('no-majority');
+        expect(await codeOf(d.ring.transaction(tx => d.in(tx, A).add(1)))).to.equal('no-majority');
+        expect(await d.get(A).value()).to.equal(1);
+        expect(await a.get(A).add(1)).to.equal(2);
+        world.sim.heal();
+        await world.until(() => !d.ring.lineage.isContinuation, 60_000);
+        expect(await d.get(A).add(1)).to.equal(3);
+      },
+      { join: CONTINUING },
+    ));
 });

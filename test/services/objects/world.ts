@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
 import { objects, type Space, type SpaceOptions } from '../../../src/services/objects/index.ts';
-import { World } from '../../support/world.ts';
+import { World, type WorldOptions } from '../../support/world.ts';
 
 export { codeOf, errorOf as failureOf } from '../../support/errors.ts';
 
@@ -32,8 +32,9 @@ type SpacesOf<T> = { readonly [I in keyof T]: Space };
 export async function inWorld<const T extends readonly SpaceOptions[]>(
   tabs: T,
   test: (spaces: SpacesOf<T>, world: Spaces) => Promise<unknown>,
+  worldOptions: WorldOptions = {},
 ): Promise<void> {
-  const world = new Spaces({ seed: 1 });
+  const world = new Spaces({ seed: 1, ...worldOptions });
   await world.sim.drive(async () => {
     const spaces: Space[] = [];
     for (const options of tabs) spaces.push(await world.open(options));
@@ -43,8 +44,8 @@ export async function inWorld<const T extends readonly SpaceOptions[]>(
 }
 
 /** Like `inWorld`, but the test starts when any one tab may fail. */
-export const replicated: typeof inWorld = (tabs, test) =>
-  inWorld(tabs, (spaces, world) => world.sim.sleep(3_000).then(() => test(spaces, world)));
+export const replicated: typeof inWorld = (tabs, test, options) =>
+  inWorld(tabs, (spaces, world) => world.sim.sleep(3_000).then(() => test(spaces, world)), options);
 
 /** Counts the commits of a ring from now on. */
 export function countCommits({ ring }: Space): { count: number } {

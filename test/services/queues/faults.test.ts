@@ -3,7 +3,7 @@ import type { Tabring } from '../../../src/index.ts';
 import { queue, type Message } from '../../../src/services/queues/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
 import { long } from '../../support/scale.ts';
-import { SPREAD, untilWhole } from '../../support/world.ts';
+import { CONTINUING, FORKING, SPREAD, untilWhole } from '../../support/world.ts';
 import {
   append,
   codeOf,
@@ -117,28 +117,32 @@ describe('queues in two networks', () => {
     Promise.all(bodies.map(async body => (await ring.get<unknown[]>(`log ${body}`))?.length));
 
   it('only send while they continue without a majority, and catch up afterwards', () =>
-    withTabs(4, async ([a, b], sim) => {
-      const jobs = queue<string>(a, 'jobs');
-      const consumer = await consuming(sim, logging(a));
-      await jobs.send('before', { delayMs: 5_000 });
-      await sim.sleep(500);
-      logging(b);
-      sim.partition([[a.id]]);
-      const unsettled = codeOf(jobs.send('unsettled', { timeoutMs: 60_000 }));
-      await sim.sleep(15_000);
-      await a.continueWithout();
-      expect(await unsettled).to.equal('outcome-unknown');
-      expect(await jobs.send('apart')).to.equal('stored');
-      await sim.sleep(3_000);
-      expect([consumer.lanes, await runsOf(a, ['before'])]).to.deep.equal([[], [undefined]]);
-      expect(await codeOf(jobs.purge())).to.equal('no-majority');
-      sim.heal();
-      await until(sim, () => !a.lineage.isContinuation);
-      await jobs.send('after');
-      expect(await drained(sim, jobs)).to.include({ done: 4 });
-      const bodies = ['before', 'unsettled', 'apart', 'after'];
-      expect(await runsOf(b, bodies)).to.deep.equal([1, 1, 1, 1]);
-    }));
+    withTabs(
+      4,
+      async ([a, b], sim) => {
+        const jobs = queue<string>(a, 'jobs');
+        const consumer = await consuming(sim, logging(a));
+        await jobs.send('before', { delayMs: 5_000 });
+        await sim.sleep(500);
+        logging(b);
+        sim.partition([[a.id]]);
+        const unsettled = codeOf(jobs.send('unsettled', { timeoutMs: 60_000 }));
+        await sim.sleep(15_000);
+        await a.continueWithout();
+        expect(await unsettled).to.equal('outcome-unknown');
+        expect(await jobs.send('apart')).to.equal('stored');
+        await sim.sleep(3_000);
+        expect([consumer.lanes, await runsOf(a, ['before'])]).to.deep.equal([[], [undefined]]);
+        expect(await codeOf(jobs.purge())).to.equal('no-majority');
+        sim.heal();
+        await until(sim, () => !a.lineage.isContinuation);
+        await jobs.send('after');
+        expect(await drained(sim, jobs)).to.include({ done: 4 });
+        const bodies = ['before', 'unsettled', 'apart', 'after'];
+        expect(await runsOf(b, bodies)).to.deep.equal([1, 1, 1, 1]);
+      },
+      { join: CONTINUING },
+    ));
 
   it('merge with what each has half done, waiting and delayed', async () => {
     const sim = new Simulation({ seed: 1, slotCount: 16, hasManyFounders: true });
@@ -146,7 +150,7 @@ describe('queues in two networks', () => {
       const a = await sim.join(JOIN);
       const tab = sim.addPeer();
       sim.partition([[a.id], [tab.id]]);
-      const b = await sim.join(JOIN, { tab });
+      const b = await sim.join(FORKING, { tab });
       expect(a.lineage.id).not.to.equal(b.lineage.id);
       const bodies = ['a', 'b'].flatMap(side => range(6).map(i => side + i));
       for (const [side, ring] of [a, b].entries()) {

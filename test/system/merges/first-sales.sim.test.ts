@@ -4,7 +4,7 @@ import { collection } from '../../../src/services/collections/index.ts';
 import { codeOf, inHome } from '../../runtime/vault/home.ts';
 import { long } from '../../support/scale.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
-import { JOIN } from '../../support/world.ts';
+import { FORKING } from '../../support/world.ts';
 import { People, type Work } from './people.ts';
 
 type Tally = { id: string; sold: number };
@@ -33,7 +33,7 @@ async function outcomeIn(ring: Tabring) {
 
 /** Ann and Cem are the majority of the first network. All its tabs have ended when the story begins, right after Bob's `before`. */
 function play(story: (people: People) => Promise<Tabring>, before?: Work<Tabring>) {
-  const people = new People({ epochMs: EPOCH_MS, join: { ...JOIN, onMerge: addKeys } });
+  const people = new People({ epochMs: EPOCH_MS, join: { ...FORKING, onMerge: addKeys } });
   return people.play(async () => {
     const [first, cem, bob] = [
       await people.come('ann'),

@@ -1,11 +1,15 @@
 import type { JoinOptions, Tabring } from '../../../src/index.ts';
-import { World } from '../../support/world.ts';
+import { FORKING, World, type WorldOptions } from '../../support/world.ts';
 
 export type Work<Page> = (page: Page) => Promise<unknown>;
 
-/** People who come one at a time. Each visit is a new page. */
+/** People who come one at a time. Each visit is a new page, which may continue, or found another network. */
 export class People extends World {
   readonly #rings = new Map<string, Tabring>();
+
+  constructor(options: WorldOptions = {}) {
+    super({ join: FORKING, ...options });
+  }
 
   async come(who: string, options: Partial<JoinOptions> = {}): Promise<Tabring> {
     const known = this.#rings.get(who);

@@ -6,7 +6,7 @@ import type { Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import { olderCores } from '../../support/older-core.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
-import { World, type WorldOptions } from '../../support/world.ts';
+import { CONTINUING, World, type WorldOptions } from '../../support/world.ts';
 import { People } from './people.ts';
 
 /** Gus's browser runs the core of release 0.9.0. */
@@ -75,7 +75,7 @@ describe('a merge with tabs of release 0.9.0 (simulated)', function () {
   for (const [side, coreOf] of Object.entries(SIDES)) {
     for (const forGood of [false, true]) {
       it(`loses no change if they are ${side}${forGood ? ', and Bob continues for good' : ''}`, () => {
-        const world = new World({ coreOf, hasCodec: true });
+        const world = new World({ join: CONTINUING, coreOf, hasCodec: true });
         const story = async () => expectMerged(world, await workApart(world, forGood));
         return world.sim.drive(story, { withinMs: 900_000 });
       });
@@ -99,7 +99,7 @@ describe('a merge with a tab that is too old to list conflicts (simulated)', fun
         const rest = Object.entries(message).filter(([name]) => name !== field);
         return Object.fromEntries(rest) as PeerMessage;
       };
-      const world = new World({ tamper, hasCodec: true });
+      const world = new World({ join: CONTINUING, tamper, hasCodec: true });
 
       const story = async (): Promise<void> => {
         const [ann, bob] = await workApart(world, false);

@@ -3,7 +3,7 @@ import { backUp } from '../../../src/snapshots/index.ts';
 import { bytesOf, restoredTab } from '../../snapshots/world.ts';
 import { seedsTo } from '../../support/scale.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
-import { JOIN, World } from '../../support/world.ts';
+import { CONTINUING, World } from '../../support/world.ts';
 import { RetiredStores } from './retired-stores.ts';
 import { runStorm } from './storm.ts';
 
@@ -13,7 +13,7 @@ describe('people who continue, while backups replace their network (simulated)',
   it('retire no store when a restored network returns to the one that has continued it for good', () => {
     const stores = new RetiredStores(null);
     // A recovery is recognized by its date, which needs a clock that does not begin at 0.
-    const world = new World({ coreOf: stores.coreOf, epochMs: EPOCH_MS });
+    const world = new World({ join: CONTINUING, coreOf: stores.coreOf, epochMs: EPOCH_MS });
     const { sim } = world;
     stores.watch(sim);
     const story = async (): Promise<void> => {
@@ -22,7 +22,7 @@ describe('people who continue, while backups replace their network (simulated)',
       const snapshot = await bytesOf(backUp(first));
       sim.destroy(first);
       const { tab } = await restoredTab(sim, snapshot);
-      const ann = await sim.join(JOIN, { tab });
+      const ann = await sim.join(CONTINUING, { tab });
       const [, bob] = await world.joinAll(2);
       await sim.sleep(10_000);
       world.cut(bob);

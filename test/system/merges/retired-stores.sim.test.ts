@@ -19,7 +19,8 @@ function reunite(older: 'dia' | null): Promise<number> {
     await rest();
     return ring;
   };
-  const join = (label: string) => arrive(sim.join({ network: 'test', label }, { browser: label }));
+  const join = (label: string) =>
+    arrive(sim.join({ network: 'test', label, mayContinue: true }, { browser: label }));
   const story = async (): Promise<number> => {
     let [ann, bob, dia] = [await join('ann'), await join('bob'), await join('dia')];
     for (const ring of [bob, dia]) {

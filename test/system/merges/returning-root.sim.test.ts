@@ -2,14 +2,14 @@ import { expect } from 'chai';
 import type { PeerId, Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
-import { until, World } from '../../support/world.ts';
+import { FORKING, until, World } from '../../support/world.ts';
 import { idsIn, People } from './people.ts';
 
 describe('a network whose continuation has merged into a third network (simulated)', function () {
   this.timeout(60_000);
 
   it('delivers only its own changes when it meets that network', () => {
-    const world = new World({ hasManyFounders: true });
+    const world = new World({ join: FORKING, hasManyFounders: true });
     const { sim } = world;
     const story = async (): Promise<void> => {
       const zoe = await world.join();

@@ -1,6 +1,6 @@
 import type { JoinOptions, Tabring } from '../../../src/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
-import { JOIN } from '../../support/world.ts';
+import { FORKING } from '../../support/world.ts';
 
 /** People with one browser each, who come in turns and continue when they are blocked. */
 export class Visitors {
@@ -10,7 +10,7 @@ export class Visitors {
 
   constructor(seed: number, options: Partial<JoinOptions> = {}) {
     this.sim = new Simulation({ seed, slotCount: 4, hasCodec: false });
-    this.#options = { ...JOIN, onMajorityLoss: 'continue', ...options };
+    this.#options = { ...FORKING, onMajorityLoss: 'continue', ...options };
   }
 
   readonly ringOf = (who: string): Tabring => this.#rings.get(who)!;

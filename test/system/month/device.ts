@@ -94,7 +94,7 @@ export class Device {
     this.#log(`opens as ${this.#role}`);
     const onObstacle = ({ code }: TabringError): void => {
       this.#log(`meets the obstacle ${code}`);
-      if (code === 'always-on-away') office.history.counts.waitsForPeer += 1;
+      if (code === 'data-away') office.history.counts.waitsForPeer += 1;
     };
     const options = { network: NETWORK, role: this.#role, timeoutMs: JOIN_MS, onObstacle };
     const ring = await office.sim.join({ ...options, placement: this.#placement }, { tab });

@@ -10,7 +10,12 @@ type Note = { id: string; likes: number };
 /** Joins, and sets the page's `home`. Runs in pages of 20463286 and in today's. */
 export async function openHome(place: { signaling: string; secret: string }) {
   const { actions, collection, outbox } = window.collections;
-  const ring = await window.Tabring.join({ network: 'home', ...place, vault: true });
+  const ring = await window.Tabring.join({
+    network: 'home',
+    ...place,
+    vault: true,
+    mayContinue: true,
+  });
   const tasks = collection<Task>(ring, 'tasks', { indexes: { agenda: ['owner', 'due'] } });
   const notes = collection<Note>(ring, 'notes', { offline: true });
   // A second commit of this action would show in the count.

@@ -73,11 +73,11 @@ async function checkNothingCrosses(net: TestNetwork, home: Page, person: Person,
   for (const page of [home, away]) await shows(page, 'a,b,c,d,e');
 }
 
-async function openTwo(net: TestNetwork) {
+async function openTwo(net: TestNetwork, bobsPage = PAGE) {
   const [ann, bob] = [await net.person({ name: 'Ann' }), await net.person({ name: 'Bob' })];
   const anns = await ann.open(PAGE);
   await net.settled();
-  const bobs = await bob.open(PAGE);
+  const bobs = await bob.open(bobsPage);
   await net.settled();
   return { ann, bob, anns, bobs };
 }
@@ -122,7 +122,7 @@ describe('a test network', () => {
   long(it)(
     'settles in a continuation, and when its former network is back',
     withNetwork(async net => {
-      const { ann, anns, bobs } = await openTwo(net);
+      const { ann, anns, bobs } = await openTwo(net, `${PAGE}?mayContinue`);
       await add(anns, 'a');
       await net.settled();
       await ann.crash();

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { NETWORK, until, untilWhole, World } from '../../../support/world.ts';
+import { CONTINUING, NETWORK, until, untilWhole, World } from '../../../support/world.ts';
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 
 describe('a member that returns, learns that it was replaced, and is then cut off', () => {
   for (const afterMs of [0, 100, 200, 400, 800]) {
     it(`continues with all keys (${afterMs} ms later)`, () => {
-      const world = new World({ network: NETWORK });
+      const world = new World({ join: CONTINUING, network: NETWORK });
       const { sim } = world;
       return sim.drive(async () => {
         const [ann, before] = await world.joinAll(2);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { Tabring } from '../../../../src/index.ts';
 import { Random } from '../../../../src/simulation/world/random.ts';
 import { isLong, seedsTo } from '../../../support/scale.ts';
-import type { World, WorldOptions } from '../../../support/world.ts';
+import { CONTINUING, type World, type WorldOptions } from '../../../support/world.ts';
 import {
   ACCOUNTS,
   assertConsistent,
@@ -127,45 +127,48 @@ describe('the last member to join, which stays', () => {
   for (const [name, { withinMs, crashShare, hasTurnover }] of Object.entries(ENDINGS)) {
     for (const seed of seedsTo(10)) {
       it(`has a consistent and recent state after the other members ${name} (seed ${seed})`, () =>
-        meet({ seed, count: 7, slotCount: 16, network: FAR }, async ({ world, rings, last }) => {
-          const { sim } = world;
-          const random = new Random(seed * 7_919);
-          await fill(rings[0]!);
-          await openAccounts(rings[0]!);
-          for (const ring of rings.slice(4)) await untilCurrent(world, ring);
-          const confirmed: Confirmed[] = [];
-          const writers = [rings[1]!, rings[4]!].map((ring, number) =>
-            write(world, ring, { number, confirmed, isOver: () => false }),
-          );
-          await watch(world, rings, 8_000);
-          if (hasTurnover) {
-            sim.crash(rings[seed % 3]!); // The senior, a writer, or another owner.
-            await watch(world, rings, random.between(0, 9_000));
-          }
-          const leave = async (ring: Tabring): Promise<void> => {
-            await sim.sleep(random.between(0, withinMs));
-            sim[random.next() < crashShare ? 'crash' : 'close'](ring);
-          };
-          await Promise.all([
-            ...rings.filter(ring => ring !== last && sim.isOpen(ring)).map(leave),
-            ...writers,
-          ]);
-          await sim.sleep(30_000);
+        meet(
+          { seed, count: 7, slotCount: 16, network: FAR, join: CONTINUING },
+          async ({ world, rings, last }) => {
+            const { sim } = world;
+            const random = new Random(seed * 7_919);
+            await fill(rings[0]!);
+            await openAccounts(rings[0]!);
+            for (const ring of rings.slice(4)) await untilCurrent(world, ring);
+            const confirmed: Confirmed[] = [];
+            const writers = [rings[1]!, rings[4]!].map((ring, number) =>
+              write(world, ring, { number, confirmed, isOver: () => false }),
+            );
+            await watch(world, rings, 8_000);
+            if (hasTurnover) {
+              sim.crash(rings[seed % 3]!); // The senior, a writer, or another owner.
+              await watch(world, rings, random.between(0, 9_000));
+            }
+            const leave = async (ring: Tabring): Promise<void> => {
+              await sim.sleep(random.between(0, withinMs));
+              sim[random.next() < crashShare ? 'crash' : 'close'](ring);
+            };
+            await Promise.all([
+              ...rings.filter(ring => ring !== last && sim.isOpen(ring)).map(leave),
+              ...writers,
+            ]);
+            await sim.sleep(30_000);
 
-          const isBlocked = last.missing?.canContinue === true;
-          if (isBlocked) {
-            assert.equal(last.missing?.copy?.lackingShare, 0);
-            await last.continueWithout({ forGood: true });
-          }
-          assert.equal(await countRows(last), ROW_COUNT);
-          const state = await readState(last, ['moves/0', 'moves/1']);
-          assertConsistent(state);
-          const lost = confirmed.filter(
-            ({ counter, count }) => count > Number(state.get(counter) ?? 0),
-          );
-          const lostMs = confirmed.at(-1)!.atMs - (lost[0]?.atMs ?? Infinity);
-          assert.ok(isBlocked ? lostMs <= 5_000 : lost.length === 0, `${lostMs} ms are lost`);
-        }));
+            const isBlocked = last.missing?.canContinue === true;
+            if (isBlocked) {
+              assert.equal(last.missing?.copy?.lackingShare, 0);
+              await last.continueWithout({ forGood: true });
+            }
+            assert.equal(await countRows(last), ROW_COUNT);
+            const state = await readState(last, ['moves/0', 'moves/1']);
+            assertConsistent(state);
+            const lost = confirmed.filter(
+              ({ counter, count }) => count > Number(state.get(counter) ?? 0),
+            );
+            const lostMs = confirmed.at(-1)!.atMs - (lost[0]?.atMs ?? Infinity);
+            assert.ok(isBlocked ? lostMs <= 5_000 : lost.length === 0, `${lostMs} ms are lost`);
+          },
+        ));
     }
   }
 });

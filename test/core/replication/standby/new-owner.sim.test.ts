@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { until, type WorldOptions } from '../../../support/world.ts';
+import { CONTINUING, until, type WorldOptions } from '../../../support/world.ts';
 import { meet, stateOf, untilCurrent } from './meeting.ts';
 
 describe('a member that has just become an owner', () => {
@@ -14,7 +14,7 @@ describe('a member that has just become an owner', () => {
       const values = payload.values.filter(({ item }) => payload.plan.items[item]!.key !== 'a');
       return { ...message, payload: { ...payload, values } };
     };
-    return meet({ tamper }, async ({ world, rings, last }) => {
+    return meet({ tamper, join: CONTINUING }, async ({ world, rings, last }) => {
       const { sim } = world;
       const setBoth = (value: number): Promise<void> =>
         rings[1]!.transaction(tx => ['a', 'b'].forEach(key => tx.put(key, value)));
@@ -47,7 +47,7 @@ describe('a member that has just become an owner', () => {
       const type = message.type === 'route.answer' ? message.payload.type : '';
       return type === 'replica.pullOk' && to === starved ? null : message;
     };
-    return meet({ tamper }, async ({ world, rings, last }) => {
+    return meet({ tamper, join: CONTINUING }, async ({ world, rings, last }) => {
       await last.put('key', 'value');
       const stayer = rings[1]!;
       starved = stayer.id;

@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { isStandbyRecord } from '../../../../src/core/replication/standby/standby-key.ts';
 import type { Tabring } from '../../../../src/index.ts';
-import { until, untilWhole, type World, type WorldOptions } from '../../../support/world.ts';
+import {
+  CONTINUING,
+  until,
+  untilWhole,
+  type World,
+  type WorldOptions,
+} from '../../../support/world.ts';
 import { copyOf, meet, untilCurrent, type Meeting } from './meeting.ts';
 
 const LOCAL = { consistency: 'local' } as const;
@@ -220,25 +226,28 @@ describe('standby copies', () => {
 
 describe('continueWithout with standby copies', () => {
   it('reads the copy of another browser, and reports its age beforehand', () =>
-    meet({ hasCodec: true, config: { replicas: { portionBytes: 1_000 } } }, async meeting => {
-      const { world, rings } = meeting;
-      const keys = Array.from({ length: 30 }, (_, i) => `key ${i}`);
-      await Promise.all(keys.map(key => rings[0]!.put(key, key.repeat(20))));
-      await keep(meeting, 'last', 'value');
-      const newcomer = await world.join({ role: 'auto' });
-      await untilWhole(world.sim);
-      const crashedMs = world.sim.nowMs;
-      await crashOwners(meeting, newcomer);
-      await world.until(() => newcomer.missing?.copy?.lackingShare === 0);
-      const earlierMs = newcomer.missing!.copy!.ageMs! - (world.sim.nowMs - crashedMs);
-      assert.ok(earlierMs > -100 && earlierMs < 5_000, `${earlierMs}`);
-      await newcomer.continueWithout();
-      for (const key of keys) assert.equal(await newcomer.get(key), key.repeat(20));
-      assert.equal(await newcomer.get('absent'), undefined);
-    }));
+    meet(
+      { join: CONTINUING, hasCodec: true, config: { replicas: { portionBytes: 1_000 } } },
+      async meeting => {
+        const { world, rings } = meeting;
+        const keys = Array.from({ length: 30 }, (_, i) => `key ${i}`);
+        await Promise.all(keys.map(key => rings[0]!.put(key, key.repeat(20))));
+        await keep(meeting, 'last', 'value');
+        const newcomer = await world.join({ role: 'auto' });
+        await untilWhole(world.sim);
+        const crashedMs = world.sim.nowMs;
+        await crashOwners(meeting, newcomer);
+        await world.until(() => newcomer.missing?.copy?.lackingShare === 0);
+        const earlierMs = newcomer.missing!.copy!.ageMs! - (world.sim.nowMs - crashedMs);
+        assert.ok(earlierMs > -100 && earlierMs < 5_000, `${earlierMs}`);
+        await newcomer.continueWithout();
+        for (const key of keys) assert.equal(await newcomer.get(key), key.repeat(20));
+        assert.equal(await newcomer.get('absent'), undefined);
+      },
+    ));
 
   it('brings back no deleted value from an old copy', () =>
-    meet({}, async meeting => {
+    meet({ join: CONTINUING }, async meeting => {
       const { world, rings } = meeting;
       await keep(meeting, 'key', 'deleted');
       world.sim.close(meeting.last);
@@ -253,7 +262,7 @@ describe('continueWithout with standby copies', () => {
     }));
 
   it('brings back no deleted value from an old owner, which does not overwrite the copy either', () =>
-    meet({ count: 6 }, async meeting => {
+    meet({ join: CONTINUING, count: 6 }, async meeting => {
       const { world, rings, last } = meeting;
       await keep(meeting, 'key', 'deleted');
       await keep(meeting, 'other', 'old');

@@ -114,7 +114,7 @@ export class Tab {
   async open(version = this.#group.version): Promise<Book> {
     const group = this.#group;
     const { sim, secret } = group;
-    const options = { network: 'book', secret, vault: true, mayContinue: false, label: this.name };
+    const options = { network: 'book', secret, vault: true, label: this.name };
     const joining = sim.join(
       { ...options, mayFound: !group.isFounded },
       { browser: this.browser, ...(this.host && { tab: this.host }) },

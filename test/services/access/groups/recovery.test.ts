@@ -11,7 +11,7 @@ describe('the members of a group', () => {
   it('stay removed and demoted when a merge keeps the rows of the other side', () =>
     runTeams(async (club, main) => {
       await club.join();
-      const apart = await club.serve(await club.join(), TEAMS);
+      const apart = await club.serve(await club.join({ mayContinue: true }), TEAMS);
       const { a } = await teamsWith(main, { a: [] });
       const people = [await admit(club), await admit(club), await admit(club)] as const;
       for (const person of people) await join(main, a, person, 'writer');

@@ -14,6 +14,7 @@ import {
 import { degreeOf } from '../../../support/degree.ts';
 import type { StormReport } from '../../../support/storm.ts';
 import { Club, type Guest, type Post, type SlowChannel } from '../club.ts';
+import { CONTINUING } from '../../../support/world.ts';
 import { Bystanders, openCards } from './bystanders.ts';
 import { boardRules, FATES, Members, openBoard, type Board, type Fate } from './members.ts';
 
@@ -78,7 +79,7 @@ class AccessStorm extends Club {
   #victim: { readonly post: Post; cutAtMs: number } | null = null;
 
   constructor(seed: number, control: typeof Authority | undefined) {
-    super({ seed, slotCount: 2, degree: degreeOf(seed, 3) });
+    super({ seed, slotCount: 2, degree: degreeOf(seed, 3), join: CONTINUING });
     this.#Authority = control;
   }
 

@@ -183,7 +183,7 @@ export class Tabs {
   async merge(work: (page: Page) => Promise<void>): Promise<boolean> {
     const { sim, host } = this;
     const stranger = new Tab('peer', sim);
-    const joining = sim.join({ ...JOIN, role: 'member' });
+    const joining = sim.join({ ...JOIN, role: 'member', mayFound: 'always' });
     this.#partition({ isClosed: true });
     await this.#load(stranger, await joining, host.page.release);
     await work(stranger.page);

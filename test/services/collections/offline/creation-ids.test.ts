@@ -117,7 +117,7 @@ describe('the creation id of a row', () => {
         const bob = today.collection(host, 'seats', OPTIONS);
         await bob.insertAll([seat(1), seat(2, 'Bob')]);
         sim.close(host);
-        const [browser, founder] = await household.open('ann');
+        const [browser, founder] = await household.open('ann', { mayFound: 'always' });
         await today.collection(founder, 'seats', OPTIONS).insertAll([seat(1), seat(2), seat(3)]);
         const [, ring] = await household.open('cy', { role: 'guest' });
         const seats = seatsOf(ring);

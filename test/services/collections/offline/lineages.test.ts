@@ -5,6 +5,8 @@ import { Household } from './household.ts';
 import { JOIN, type SimulatedBrowser } from './simulated-browser.ts';
 import { openApp, type App } from './storm/app.ts';
 
+const AFRESH = { mayFound: 'always' } as const;
+
 const entriesOf = async (app: App, options = {}): Promise<string> =>
   (await app.ledgers.where({}).all(options)).flatMap(({ entries }) => entries).join();
 
@@ -41,7 +43,7 @@ describe('the outbox in several lineages', () => {
       const [browser, guest] = await household.open('ann', { role: 'guest' });
       await commitUnnoticed(household, browser, guest);
       sim.close(host);
-      const ann = openApp(await browser.open());
+      const ann = openApp(await browser.open(undefined, AFRESH));
       const { committed } = ann.calls.append({ who: 'ann', token: 'next' });
       await household.until(() => ann.outbox.state.status === 'other-network');
       expect(await entriesOf(ann, { optimistic: true })).to.equal('first,doubtful,next');
@@ -58,7 +60,7 @@ describe('the outbox in several lineages', () => {
       const [browser, guest] = await household.open('ann', { role: 'guest' });
       await commitUnnoticed(household, browser, guest);
       household.sim.close(host);
-      const ann = openApp(await browser.open());
+      const ann = openApp(await browser.open(undefined, AFRESH));
       const { committed } = ann.calls.append({ who: 'ann', token: 'next' });
       await household.until(() => ann.outbox.state.status === 'other-network');
       await ann.outbox.continueHere();
@@ -74,7 +76,7 @@ describe('the outbox in several lineages', () => {
       await openApp(older).calls.append({ who: 'bob', token: 'older' }).committed;
       sim.close(older);
       await sim.sleep(5_000);
-      const [browser, first] = await household.open('ann');
+      const [browser, first] = await household.open('ann', AFRESH);
       const younger = first.lineage.id;
       await commitUnnoticed(household, browser, first);
       await sim.reload(older);
@@ -97,7 +99,7 @@ describe('the outbox in several lineages', () => {
       await before.notes.insert({ id: 'ann', slug: 'attic' });
       browser.close(guest);
       await sim.sleep(5_000);
-      const bob = await sim.join(JOIN);
+      const bob = await sim.join({ ...JOIN, ...AFRESH });
       const { notes, outbox } = openApp(bob);
       await notes.insert({ id: 'bob', slug: 'attic' });
       await outbox.flush();
@@ -116,7 +118,7 @@ describe('the outbox in several lineages', () => {
   it('sends its actions to a network that continues without a majority, and they survive the reunion', () =>
     Household.withHost(async (household, host) => {
       const { sim } = household;
-      const [, ring] = await household.open('ann');
+      const [, ring] = await household.open('ann', { mayContinue: true });
       const ann = openApp(ring);
       await ann.calls.append({ who: 'ann', token: 'first' }).committed;
       await sim.sleep(8_000);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../../../src/index.ts';
 import { collection } from '../../../../src/services/collections/index.ts';
-import { until, untilWhole, withRings } from '../../../support/world.ts';
+import { CONTINUING, until, untilWhole, withRings } from '../../../support/world.ts';
 import { codeOf } from '../tasks.ts';
 import { breachesOf, slot, SLOT } from './bookings.ts';
 
@@ -16,7 +16,7 @@ function clubOf(ring: Tabring) {
 describe('constraints after a network has continued without its majority', () => {
   it('name the rows that the two sides have made break them, and hold beside them', () =>
     withRings(
-      { count: 4, slotCount: 4, hasCodec: false, withinMs: 600_000 },
+      { count: 4, slotCount: 4, hasCodec: false, withinMs: 600_000, join: CONTINUING },
       async (rings, sim) => {
         const [ring, alone] = [rings[0], rings[3]];
         const [stays, continues] = [clubOf(ring), clubOf(alone)];

@@ -8,7 +8,7 @@ import {
 import { TabringError, type PeerId, type Role, type Tabring } from '../../../../src/index.ts';
 import { degreeOf } from '../../../support/degree.ts';
 import { EPOCH_MS, Storm, type StormReport } from '../../../support/storm.ts';
-import { JOIN, NETWORK } from '../../../support/world.ts';
+import { FORKING, NETWORK } from '../../../support/world.ts';
 import { bytesOf, isSame, sample } from '../world.ts';
 
 const TIMING = {
@@ -46,7 +46,7 @@ export async function runOnRing(seed: number): Promise<StormReport> {
   const storm = new Storm(seed, {
     ...options,
     degree: degreeOf(seed),
-    join: JOIN,
+    join: FORKING,
     epochMs: EPOCH_MS,
   });
   const keepers = new Keepers(storm);

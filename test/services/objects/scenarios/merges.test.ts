@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { refTo } from '../../../../src/services/objects/index.ts';
+import { CONTINUING, FORKING } from '../../../support/world.ts';
 import { codeOf, Log, LOG, scenario, tabOn } from './world.ts';
 
 /* Goal: a merge of two networks, which goes key by key, tears no object and loses no call. */
@@ -15,22 +16,25 @@ class MergingLog extends Log {
 
 describe('a network that continues without a majority', () => {
   it('only reads its objects, and has the calls of the majority after the merge', () =>
-    scenario(async world => {
-      const { sim } = world;
-      const [alone, other] = await world.openFour('member');
-      sim.partition([[alone.ring.id]]);
-      expect(await other.log.add('majority')).to.equal(2);
-      await sim.sleep(12_000);
-      await alone.ring.continueWithout();
-      expect(await codeOf(alone.log.add('minority'))).to.equal('no-majority');
-      expect(await codeOf(alone.space.get(Log, 'new').add('minority'))).to.equal('no-majority');
-      expect(await alone.log.words()).to.deep.equal(['first']);
+    scenario(
+      async world => {
+        const { sim } = world;
+        const [alone, other] = await world.openFour('member');
+        sim.partition([[alone.ring.id]]);
+        expect(await other.log.add('majority')).to.equal(2);
+        await sim.sleep(12_000);
+        await alone.ring.continueWithout();
+        expect(await codeOf(alone.log.add('minority'))).to.equal('no-majority');
+        expect(await codeOf(alone.space.get(Log, 'new').add('minority'))).to.equal('no-majority');
+        expect(await alone.log.words()).to.deep.equal(['first']);
 
-      sim.heal();
-      await new Promise(resolve => alone.ring.on('lineagechange', resolve));
-      expect(await alone.log.add('merged')).to.equal(3);
-      expect(await other.log.words()).to.deep.equal(['first', 'majority', 'merged']);
-    }));
+        sim.heal();
+        await new Promise(resolve => alone.ring.on('lineagechange', resolve));
+        expect(await alone.log.add('merged')).to.equal(3);
+        expect(await other.log.words()).to.deep.equal(['first', 'majority', 'merged']);
+      },
+      { join: CONTINUING },
+    ));
 });
 
 describe('networks that were founded apart', () => {
@@ -74,6 +78,6 @@ describe('networks that were founded apart', () => {
         await sim.sleep(2_000);
         expect(conflictCount).to.equal(1);
       },
-      { hasManyFounders: true },
+      { hasManyFounders: true, join: FORKING },
     ));
 });

@@ -7,9 +7,8 @@ import {
   type Remote,
   type Space,
 } from '../../../../src/services/objects/index.ts';
-import type { SimulationOptions } from '../../../../src/simulation/index.ts';
 import { isLong } from '../../../support/scale.ts';
-import { World } from '../../../support/world.ts';
+import { World, type WorldOptions } from '../../../support/world.ts';
 
 export { codeOf, errorOf } from '../../../support/errors.ts';
 
@@ -69,7 +68,7 @@ export class Scenario extends World {
 /** Runs a scenario in a simulation of its own. */
 export function scenario(
   run: (world: Scenario) => Promise<void>,
-  options: Partial<SimulationOptions> = {},
+  options: WorldOptions = {},
 ): Promise<void> {
   const world = new Scenario({ slotCount: 16, hasCodec: isLong, ...options });
   return world.sim.drive(() => run(world));

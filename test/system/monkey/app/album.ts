@@ -50,7 +50,6 @@ const ring = await Tabring.join({
   secret: 'the secret of this album',
   signaling: SIGNALING,
   vault: true,
-  mayContinue: false,
 });
 ring.on('trace', ({ entry }) => report('trace', `${entry.topic}: ${entry.text}`));
 ring.on('problem', ({ error }) => report('problem', error));

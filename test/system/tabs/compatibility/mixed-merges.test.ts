@@ -26,7 +26,12 @@ type Card = { id: string; title: string; list: string };
 declare const cards: Collection<Card>;
 
 async function open(signaling: string): Promise<void> {
-  const ring = await window.Tabring.join({ network: 'test', signaling, role: 'member' });
+  const ring = await window.Tabring.join({
+    network: 'test',
+    signaling,
+    role: 'member',
+    mayContinue: true,
+  });
   Object.assign(window, {
     ring,
     problems: [],

@@ -16,7 +16,7 @@ declare const text: Yjs.Text;
 
 async function openNote(signaling: string): Promise<void> {
   const options = { network: 'club', secret: 'a made-up secret for a test', vault: true };
-  window.ring = await window.Tabring.join({ ...options, signaling, mayContinue: false });
+  window.ring = await window.Tabring.join({ ...options, signaling });
   const { doc } = new yjs.TabringProvider(
     yjs.openDocuments(window.ring, 'notes'),
     'a',

@@ -37,7 +37,7 @@ describe('parts of the library that the first tab loads after it has joined', ()
       for (const part of LATE_PARTS) {
         await onPart(context, part, route => served.reached.then(() => route.continue()));
       }
-      const first = await openPeer(browser);
+      const first = await openPeer(browser, { mayContinue: '' });
       await put(first, 'greeting', 'hello');
       const loaded = Promise.all(LATE_PARTS.map(part => untilLoaded(context, part)));
       served.reach();

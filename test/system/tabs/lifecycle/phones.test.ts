@@ -177,7 +177,7 @@ describe('a phone in a pocket', () => {
       const timer = ann.page.evaluate(() => new Promise(resolve => setTimeout(resolve)));
       const ran = timer.then(() => (hasRun = true));
       const page = await open(await net.person({ isPhone: true }));
-      await waitFor(page, () => seen.obstacle === 'phone-away', { timeoutMs: 30_000 });
+      await waitFor(page, () => seen.obstacle === 'data-away', { timeoutMs: 30_000 });
       assert.equal(hasRun, false);
       await ann.person.unlock();
       await Promise.all([ran, shows(page, 'e4')]);

@@ -126,10 +126,10 @@ describe('the runbook', () => {
     );
     [ann, bob] = [await open(SHOP), await open(`${OLD}?wait=1`)];
     await ann.evaluate(options => shop.join(options), joinOptions('shop', 'Ann', 'member'));
-    await bob.evaluate(
-      async options => void (window.ring = await window.Tabring.join(options)),
-      joinOptions('shop', 'Bob', 'member'),
-    );
+    await bob.evaluate(async options => void (window.ring = await window.Tabring.join(options)), {
+      ...joinOptions('shop', 'Bob', 'member'),
+      mayContinue: true,
+    });
     await Promise.all([keepWriting(ann, 'ann'), keepWriting(bob, 'bob')]);
     await ann.evaluate(() => shop.sell(1));
   });

@@ -37,6 +37,7 @@ window.rowConflicts = [];
 const ring = await Tabring.join({
   network: query.get('network') ?? 'test',
   signaling: query.get('signaling') ?? undefined,
+  mayFound: 'always',
   onLineageConflict: (_key, mine, theirs) => [theirs ?? null, mine ?? null],
   // Others are looked for more often than by default: a test waits for it.
   config: { merge: { probeMs: 1_000, probeMsMax: 2_000, patrolMs: 2_000 } },

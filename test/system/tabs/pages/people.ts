@@ -12,12 +12,14 @@ const PRODUCTION = {
   ...(location.search !== '?unshared' && { signaling: 'https://signaling.invalid/' }),
 };
 
-const address = new URLSearchParams(location.search).get('address');
+const query = new URLSearchParams(location.search);
+const address = query.get('address');
+const mayContinue = query.has('mayContinue');
 
 async function open() {
   const store = address
     ? await connect({ ...PRODUCTION, address, url: 'wss://gateway.invalid/' })
-    : await Tabring.join({ ...PRODUCTION, secret: 'known to the peers only' });
+    : await Tabring.join({ ...PRODUCTION, secret: 'known to the peers only', mayContinue });
   const notes = collection<{ id: string }>(store, 'notes', { offline: true });
   let shown = '';
   notes.where({}).observe(rows => (shown = rows.map(({ id }) => id).join()), { optimistic: true });

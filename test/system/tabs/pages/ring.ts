@@ -4,7 +4,7 @@ import { Tabring, TabringError, type JoinOptions } from '../../../../src/index.t
  * A page that joins the network of its address and holds on to the ring:
  * `?network=…&signaling=…&store=…&localLinks=…`, `&merge=by-hand` to look for no other ring by itself,
  * `&continueAfterMs=…` to go on without the others, `&version=…` of the page, `&secret=…`, `&label=…`, `&role=…`, `&placement=…`,
- * `&replicationDegree=…`, and `&wait` to leave joining to the test.
+ * `&replicationDegree=…`, `&mayContinue`, `&afresh` for `mayFound: 'always'`, and `&wait` to leave joining to the test.
  */
 declare global {
   interface Window {
@@ -51,6 +51,9 @@ async function join(): Promise<void> {
         onMajorityLoss: 'continue',
         continueAfterMs: Number(query.get('continueAfterMs')),
       }),
+      ...(query.has('mayContinue') && { mayContinue: true }),
+      ...(query.has('afresh') && { mayFound: 'always' }),
+      ...(query.has('secret') && { secret: query.get('secret') ?? '' }),
       ...(query.has('label') && { label: query.get('label') ?? '' }),
       ...(query.has('replicationDegree') && {
         replicationDegree: Number(query.get('replicationDegree')),
@@ -58,7 +61,6 @@ async function join(): Promise<void> {
       role: (query.get('role') ?? undefined) as JoinOptions['role'],
       placement: (query.get('placement') ?? undefined) as JoinOptions['placement'],
       version: query.get('version') ?? undefined,
-      secret: query.get('secret') ?? undefined,
       config: query.get('merge') === 'by-hand' ? { merge: { isAutomatic: false } } : undefined,
     });
     window.joinedMs = performance.now();

@@ -36,7 +36,7 @@ describe('who is left when the others vanish without a word', () => {
           const options = {
             ...withServer(lab),
             store,
-            ...(!isByButton && { continueAfterMs: '2000' }),
+            ...(isByButton ? { mayContinue: '' } : { continueAfterMs: '2000' }),
           };
           const [here, there] = [
             await lab.launch({ profile: true }),

@@ -33,7 +33,12 @@ async function openVenue(options: string): Promise<void> {
 describe('two real browsers that have worked apart', () => {
   long(it)('keep the children of a kept row, and list a double booking', () =>
     withLab(NO_GRACE, async lab => {
-      const options = JSON.stringify({ network: 'venue', role: 'member', ...withServer(lab) });
+      const options = JSON.stringify({
+        network: 'venue',
+        role: 'member',
+        mayContinue: true,
+        ...withServer(lab),
+      });
       const browsers = new Map<string, TabBrowser>();
       const arrive = async (who: string): Promise<Tab> => {
         const browser = await lab.launch({ profile: browsers.get(who)?.profile ?? true });

@@ -10,7 +10,7 @@ import type {} from '../pages/ring.ts';
 /* Goal: a browser that has never been the runner has the data in its cache of the log. Each context is a device. */
 
 const PAGE = '/test/system/tabs/pages/snapshots.html?wait';
-const HOME = { network: 'home', secret: 'the secret of this family' };
+const HOME = { network: 'home', secret: 'the secret of this family', mayContinue: true };
 
 const run = (tab: Tab, expression: string): Promise<unknown> => tab.page.evaluate(expression);
 

@@ -246,7 +246,7 @@ describe('a vault', () => {
       await family.whileStopped(() => cpSync(folder, lastNight, { recursive: true }));
       await write(await family.open(ann), 'Ann');
       await family.lab.stopSignaling();
-      const offline = await family.open(ann, { vault: false });
+      const offline = await family.open(ann, { vault: false, mayContinue: true });
       assert.equal(await run(offline, `ring.get('both', { consistency: 'local' })`), 'Ann');
       await offline.waitFor(() => window.ring?.missing?.canContinue);
       await run(offline, `ring.continueWithout().then(() => ring.put('offline', true))`);

@@ -52,7 +52,10 @@ describe('two real browsers with one replica of each key', () => {
       withLab({ signaling: true }, async lab => {
         const path = '/test/system/tabs/pages/collections.html';
         // Only spread placement can lose a part of the slots.
-        const [stays, leaves] = await openPair(lab, path, { placement: 'spread' });
+        const [stays, leaves] = await openPair(lab, path, {
+          placement: 'spread',
+          mayContinue: true,
+        });
         for (const tab of [stays, leaves]) await untilCells(tab, 512);
         await stays.evaluate(async length => {
           const validate = (value: unknown) => ({ value: value as { id: number } });

@@ -25,7 +25,7 @@ describe('the standby copy of a member that is no owner', () => {
       }
       await put(owners[0]!, 'kept', 'value');
       await put(owners[0]!, 'deleted', 'value');
-      const last = await openPeer(here, options);
+      const last = await openPeer(here, { ...options, mayContinue: '' });
       await untilPerfect([...owners, last]);
       await untilKept(last, 'deleted', 'value');
       await owners[1]!.evaluate(() => window.ring!.delete('deleted'));

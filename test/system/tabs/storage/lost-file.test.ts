@@ -33,7 +33,7 @@ describe('a lone browser that has lost the file of a large value', () => {
       const profile = yesterday.profile!;
       assert.ok(deleteRecordFiles(profile) > 0, 'the value has no file');
 
-      const tab = await openPeer(await lab.launch({ profile }));
+      const tab = await openPeer(await lab.launch({ profile }), { mayContinue: '' });
       assert.ok((await tab.evaluate(async () => (await window.ring!.export()).size)) > 0);
 
       await tab.evaluate(() => void window.ring!.get('large').catch(() => {})); // It finds the damage.
