@@ -1,15 +1,17 @@
 import type { ServerResponse } from 'node:http';
 import { sendJson } from './http.ts';
+import type { Marks } from './marks/marks.ts';
 import type { Vaults } from './vaults/vaults.ts';
 
 /** The name in Prometheus and the help text for each figure. A name that ends in `_total` is a counter. */
 const METRICS = {
   uptimeSeconds: ['uptime_seconds', 'Time since the start.'],
   memoryBytes: ['resident_memory_bytes', 'Memory of the process.'],
-  held: ['held', 'What counts towards each total of all connections, in bytes or files.'],
+  held: ['held', 'What counts towards each total, in bytes or files.'],
   pages: ['pages', 'Connected pages.'],
   members: ['members', 'Listed members of all networks.'],
   networks: ['networks', 'Networks with a connected or expected page.'],
+  marks: ['marks', 'Networks that are known to have data.'],
   tunnels: ['tunnels', 'Open tunnels.'],
   tunnelBytes: ['tunnel_bytes_total', 'Bytes that tunnels have carried.'],
   readers: ['readers', 'Readers of views that wait for a change, or are being answered.'],
@@ -54,8 +56,8 @@ export class Incidents {
   }
 }
 
-export async function sendHealth(response: ServerResponse, vaults: Vaults | null): Promise<void> {
-  const cause = await vaults?.fault();
+export async function sendHealth(response: ServerResponse, vaults: Vaults | null, marks: Marks): Promise<void> {
+  const cause = (await vaults?.fault()) ?? (await marks.fault());
   if (cause) return sendJson(response, 503, { status: 'cannot-write', cause });
   // A full server still serves its groups, so a balancer must not drop it.
   const limits = vaults?.reached ?? {};

@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http';
 import type { Amounts } from './holdings.ts';
-import type { MarksOptions } from './marks.ts';
+import type { MarksOptions } from './marks/marks.ts';
 import type { IceServer } from './protocol.ts';
 import type { RendezvousConfig } from '../src/runtime/rendezvous/rendezvous.ts';
 import type { VaultOptions } from './vaults/vaults.ts';
@@ -19,8 +19,8 @@ type ServerOptions = {
   readonly iceServers?: readonly IceServer[];
   /** The maximum number of connected pages. Default 5,000. */
   readonly clientCountMax?: number;
-  /** Replaces totals of what the server holds for all connections. */
-  readonly totals?: Partial<Amounts>;
+  /** Replaces totals of what the server holds for all connections, and the memory of its marks. */
+  readonly totals?: Partial<Amounts> & { readonly marks?: number };
   /** Whether the last entry of `X-Forwarded-For` is the visitor's address. Default false. */
   readonly trustsProxy?: boolean;
   /** A header that the host overwrites with the visitor's address. It is read in place of `X-Forwarded-For`. */

@@ -45,6 +45,11 @@ export class FileStorage implements Storage {
     }
   }
 
+  /** The real path of the folder. */
+  get path(): string {
+    return this.#path;
+  }
+
   get status(): Storage['status'] {
     return this.#disk.ledger.status;
   }
@@ -66,6 +71,11 @@ export class FileStorage implements Storage {
           ...entry.access,
         }
       : null;
+  }
+
+  /** Rejects if another server has taken the folder. */
+  checkLock(): Promise<void> {
+    return this.#disk.lock.check();
   }
 
   async list(): Promise<string[]> {

@@ -58,6 +58,11 @@ export class PgStorage implements Storage {
     }
   }
 
+  /** The marks use it too. */
+  get database(): Database {
+    return this.#database;
+  }
+
   get status(): Storage['status'] {
     return this.#totals.status;
   }

@@ -32,7 +32,15 @@ export interface MarkStore {
   expire(nowMs: number): Promise<void>;
 }
 
+/** The most marks in a database. */
 export const MARK_COUNT_MAX = 100_000;
+
+/** The most memory of all marks. That is about as many, with one keeper each. */
+const BYTES_MAX = 40 * 2 ** 20;
+
+/** About what a mark takes in memory, and each of its keepers beside the text. */
+const MARK_BYTES = 240;
+const KEEPER_BYTES = 120;
 
 /** When the last keeper's entry ends; null if a browser keeps the data on disk. */
 export function endOf({ keepers }: Mark): number | null {
@@ -46,13 +54,13 @@ export function isSingle({ keepers, isCrowd }: Mark): boolean {
 }
 
 export type MemoryMarkStoreOptions = {
-  readonly countMax?: number | undefined;
+  readonly bytesMax?: number | undefined;
   /** Called for each change, also for an eviction. */
   readonly onChange?: (network: string, mark: Mark | null) => void;
 };
 
 /**
- * Keeps marks in memory. When it is full, a new mark evicts one of the source that has the most, so that one address
+ * Keeps marks in memory. When it is full, a change evicts marks of the source that takes the most, so that one address
  * displaces only its own marks. Among those, the least recently changed one with a single keeper goes first.
  */
 export class MemoryMarkStore implements MarkStore {
@@ -60,7 +68,8 @@ export class MemoryMarkStore implements MarkStore {
   readonly #options: MemoryMarkStoreOptions;
   /** In the order of their last change. */
   readonly #marks = new Map<string, Mark>();
-  readonly #countsBySource = new Map<string, number>();
+  readonly #bytesBySource = new Map<string, number>();
+  #bytes = 0;
 
   constructor(options: MemoryMarkStoreOptions = {}) {
     this.#options = options;
@@ -69,6 +78,15 @@ export class MemoryMarkStore implements MarkStore {
   /** In the order of their last change. */
   get all(): ReadonlyMap<string, Mark> {
     return this.#marks;
+  }
+
+  get count(): number {
+    return this.#marks.size;
+  }
+
+  /** An estimate of their memory. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   read(network: string): Promise<Mark | null> {
@@ -90,29 +108,30 @@ export class MemoryMarkStore implements MarkStore {
   }
 
   set(network: string, mark: Mark | null): void {
-    const { countMax = MARK_COUNT_MAX, onChange } = this.#options;
+    const { bytesMax = BYTES_MAX, onChange } = this.#options;
     const before = this.#marks.get(network);
-    if (before) this.#count(before.source, -1);
+    if (before) this.#hold(before.source, -bytesOf(before));
     this.#marks.delete(network);
 
     if (mark) {
-      if (this.#marks.size >= countMax) this.#evict();
+      while (this.#marks.size > 0 && this.#bytes + bytesOf(mark) > bytesMax) this.#evict();
       this.#marks.set(network, mark);
-      this.#count(mark.source, 1);
+      this.#hold(mark.source, bytesOf(mark));
     }
     onChange?.(network, mark);
   }
 
-  #count(source: string, step: number): void {
-    const count = (this.#countsBySource.get(source) ?? 0) + step;
-    if (count > 0) this.#countsBySource.set(source, count);
-    else this.#countsBySource.delete(source);
+  #hold(source: string, step: number): void {
+    const bytes = (this.#bytesBySource.get(source) ?? 0) + step;
+    if (bytes > 0) this.#bytesBySource.set(source, bytes);
+    else this.#bytesBySource.delete(source);
+    this.#bytes += step;
   }
 
   #evict(): void {
-    let greediest = { source: '', count: 0 };
-    for (const [source, count] of this.#countsBySource) {
-      if (count > greediest.count) greediest = { source, count };
+    let greediest = { source: '', bytes: 0 };
+    for (const [source, bytes] of this.#bytesBySource) {
+      if (bytes > greediest.bytes) greediest = { source, bytes };
     }
 
     let oldest: string | undefined;
@@ -123,4 +142,9 @@ export class MemoryMarkStore implements MarkStore {
     }
     if (oldest !== undefined) this.set(oldest, null);
   }
+}
+
+function bytesOf({ keepers }: Mark): number {
+  const sizes = keepers.map(({ id, lineage }) => KEEPER_BYTES + id.length + lineage.length);
+  return sizes.reduce((sum, size) => sum + size, MARK_BYTES);
 }
