@@ -56,7 +56,11 @@ export class Incidents {
   }
 }
 
-export async function sendHealth(response: ServerResponse, vaults: Vaults | null, marks: Marks): Promise<void> {
+export async function sendHealth(
+  response: ServerResponse,
+  vaults: Vaults | null,
+  marks: Marks,
+): Promise<void> {
   const cause = (await vaults?.fault()) ?? (await marks.fault());
   if (cause) return sendJson(response, 503, { status: 'cannot-write', cause });
   // A full server still serves its groups, so a balancer must not drop it.

@@ -172,8 +172,9 @@ export class Desk {
 
     this.#waiting.set(id, request);
     const view = await this.#viewFor(request, network);
-    if (this.#waiting.get(id) !== request)
+    if (this.#waiting.get(id) !== request) {
       return { type: 'wait', waitMs: RENDEZVOUS_CONFIG.pollMs };
+    }
     this.#waiting.delete(id);
 
     if (unwritten !== undefined && view?.standingOf(unwritten) === 'other') return { type: 'void' };

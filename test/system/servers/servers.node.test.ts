@@ -112,7 +112,14 @@ describe('the nginx files of docs/operate/deployment.md', () => {
       main = replaced(main, '/etc/nginx/sites-enabled/*', join(folder, 'site'));
       const file = join(folder, 'main');
       writeFileSync(file, main);
-      network.start([process.execPath, await builtSignaling(), '--port', '9000']);
+      network.start([
+        process.execPath,
+        await builtSignaling(),
+        '--port',
+        '9000',
+        '--marks',
+        'none',
+      ]);
       // systemd gives a service a soft limit of 1,024 open files.
       network.start([
         'prlimit',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { helloOf, recordOf, VaultClient } from '../../../scripts/lab/vault-client.ts';
@@ -13,14 +13,19 @@ const TEST = { timeout: 30_000 };
 
 type RunOptions<T> = {
   readonly env?: NodeJS.ProcessEnv;
+  readonly cwd?: string;
   /** Runs when the command has printed its address. Then the command gets the signal. */
   readonly visit?: (url: string) => Promise<T>;
   readonly signal?: NodeJS.Signals;
 };
 
 /** Runs the command to its end. */
-async function run<T>(args: readonly string[], { env, visit, signal }: RunOptions<T> = {}) {
+async function run<T>(
+  args: readonly string[],
+  { env, cwd = temporaryFolder(), visit, signal }: RunOptions<T> = {},
+) {
   const child = spawn(process.execPath, [COMMAND, ...args], {
+    cwd,
     env: { ...process.env, NODE_TEST_CONTEXT: undefined, ...env },
     ...TEST, // Also ends a server that should not have started.
   });
@@ -38,7 +43,7 @@ async function run<T>(args: readonly string[], { env, visit, signal }: RunOption
 
 describe('npm run signaling', () => {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    it(`prints one line when it listens, and stops at once on ${signal}`, TEST, async () => {
+    it(`prints its address when it listens, and stops at once on ${signal}`, TEST, async () => {
       const { code, out, err, seen } = await run(['--port', '0', '--grace-ms', '0'], {
         env: { STUN_URLS: 'stun:127.0.0.1' },
         visit: url => request(`${url}/rendezvous`),
@@ -46,7 +51,10 @@ describe('npm run signaling', () => {
       });
       assert.deepEqual({ code, err, status: seen?.status }, { code: 0, err: '', status: 200 });
       assert.match(JSON.stringify(seen?.json), /stun:127\.0\.0\.1/);
-      assert.match(out, /^tabring signaling server: http:\/\/127\.0\.0\.1:\d+\/signaling\n$/);
+      assert.match(
+        out,
+        /^tabring signaling server: http:\/\/127\.0\.0\.1:\d+\/signaling\nmarks: in memory, .*\n$/,
+      );
     });
   }
 
@@ -75,11 +83,40 @@ describe('npm run signaling', () => {
     assert.equal((await run(args, { visit })).seen?.['isAlwaysOnAway'], true);
   });
 
-  it('refuses a token without a file for its marks', TEST, async () => {
-    const env = { TABRING_SIGNALING_TOKEN: 'a token of the operator' };
-    const { code, err } = await run(['--port', '0'], { env });
-    assert.equal(code, 2);
-    assert.match(err, /needs --marks FILE/);
+  it('keeps its marks in the working directory, unless it is told otherwise', TEST, async () => {
+    const cwd = temporaryFolder();
+    const { seen: port = '' } = await run(['--port=0'], {
+      cwd,
+      async visit(url) {
+        return new URL(url).port;
+      },
+    });
+    const visit = async (url: string) =>
+      (await Page.open({ url, port: 0, close: async () => {} }, 'a')).ask('register');
+    const lineOf = async (...args: string[]) =>
+      (await run([`--port=${port}`, ...args], { cwd, visit })).out.trim().split('\n').at(-1);
+
+    assert.match((await lineOf('--marks=none')) ?? '', /^marks: in memory/);
+    assert.deepEqual(readdirSync(cwd), []);
+    assert.equal(
+      await lineOf('--vaults=vaults'),
+      `marks: 0 found in ${join(realpathSync(cwd), 'vaults/marks')}`,
+    );
+
+    const file = join(realpathSync(cwd), `.tabring/marks-${port}`);
+    assert.equal(await lineOf(), `marks: 0 found in ${file}`);
+    assert.equal(await lineOf(), `marks: 1 found in ${file}`);
+    assert.equal(readFileSync(join(cwd, '.tabring/.gitignore'), 'utf8'), '*\n');
+  });
+
+  it('exits with code 1 if it cannot write its marks', TEST, async () => {
+    const { code, err } = await run([
+      '--port=0',
+      '--marks',
+      join(temporaryFolder(), 'missing/marks'),
+    ]);
+    assert.equal(code, 1);
+    assert.match(err, /^Cannot keep the marks in .*Name a writable file with --marks FILE/);
   });
 
   it(

@@ -63,9 +63,15 @@ describe('the signaling server', () => {
       assert.deepEqual(await a.ask('register'), {
         protocol: 1,
         type: 'registered',
+        mark: 'own',
         isListed: true,
       });
-      assert.deepEqual(await b.introduce(), { protocol: 1, type: 'join', members: ['a'] });
+      assert.deepEqual(await b.introduce(), {
+        protocol: 1,
+        type: 'join',
+        members: ['a'],
+        lineages: ['*'],
+      });
       await b.ask('register');
       assert.deepEqual(await b.ask('find'), { protocol: 1, type: 'members', members: ['a'] });
       assert.deepEqual(await a.ask('withdraw'), { protocol: 1, type: 'withdrawn' });

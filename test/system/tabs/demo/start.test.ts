@@ -1,4 +1,5 @@
 import { spawn, spawnSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { existsSync, statSync } from 'node:fs';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
@@ -105,7 +106,8 @@ describe('npm start', () => {
       expect(await codeOf(url)).to.include('/signaling/');
       const browser = await TabBrowser.launch(url);
       try {
-        const tab = await browser.openTab('/');
+        // The server's marks outlast this run, and the browser's storage does not.
+        const tab = await browser.openTab(`/?network=${randomUUID()}`);
         await tab.waitFor(() => document.querySelector('tab-ring')?.ring !== undefined);
         const signaling = await tab.evaluate(() => document.querySelector('tab-ring')!.signaling);
         expect(signaling).to.equal(`${url}signaling/`);
