@@ -1,6 +1,6 @@
 import { pause, settlesWithin } from './bounded.ts';
 import { BROWSER_SESSION, NoAnswer, type DevTools } from './devtools.ts';
-import { REPORT_NAME, type Report } from './page/report.ts';
+import { REPORT_NAME, type Report, type Settings } from './page/report.ts';
 import { ORIGIN, type Pages } from './site.ts';
 
 /** How long a tab may take to say goodbye. */
@@ -50,7 +50,7 @@ export class BrowserTab {
   }
 
   /** Loads the site's page. `mayFound`: see `Settings`. Rejects if its server cannot be reached. */
-  async load(site: Pages, mayFound: boolean, listener: TabListener): Promise<void> {
+  async load(site: Pages, mayFound: Settings['mayFound'], listener: TabListener): Promise<void> {
     this.#listen(site, listener);
     await Promise.all([
       this.send('Page.enable'),

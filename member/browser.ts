@@ -60,12 +60,7 @@ const PERMISSIONS = [
 ];
 
 /** Variables of this command that the browser has no use for. */
-const SECRETS = new Set([
-  'TABRING_SECRET',
-  'TABRING_SIGNALING_TOKEN',
-  'TURN_SECRET',
-  'TURN_CREDENTIAL',
-]);
+const SECRETS = new Set(['TABRING_SECRET', 'TURN_SECRET', 'TURN_CREDENTIAL']);
 
 const CLOSE_TIMEOUT_MS = 5_000;
 

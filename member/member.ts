@@ -299,6 +299,9 @@ function describe(
   report: Exclude<Report, { type: 'began' | 'ended' | 'clients' | 'started' | 'startFailed' }>,
   folder: DataFolder,
 ): string {
+  if (report.type === 'away') {
+    return `waits for a member: this network has data, and no browser that keeps it is online. If that data is gone for good, restore a backup. To found an empty network, create the file ${folder.mayFoundFile} and restart`;
+  }
   if (report.type === 'empty') {
     const why = folder.mayFound
       ? 'its page joins with mayFound: false'

@@ -53,8 +53,7 @@ Runs an always-on peer: headless tabs that keep a network's data available.
   --recipient KEY       encrypts them for this public key of age; may be repeated
   --browser-flag=FLAG   an extra flag for the browser; may be repeated
   --help                print this help
-Environment: TABRING_SECRET, the secret of a closed network; TABRING_SIGNALING_TOKEN, the token of a separate
-signaling server; CHROME_PATH, the path of Chromium or Chrome.
+Environment: TABRING_SECRET, the secret of a closed network; CHROME_PATH, the path of Chromium or Chrome.
 On Ctrl+C or SIGTERM it keeps its replicas, and keys wait until it is back with the same folder.`;
 
 export interface CommandOptions {

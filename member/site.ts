@@ -39,7 +39,7 @@ export interface Pages {
   /** Whether tabs run code of the application. */
   readonly isApplication: boolean;
   /** The script that runs before the page's own scripts. */
-  hostScript(mayFound: boolean): string;
+  hostScript(mayFound: Settings['mayFound']): string;
   /** The file at a URL of `servedOrigin`; null if there is none. Never rejects. */
   read(url: string): SiteFile | null | Promise<SiteFile | null>;
 }
@@ -73,7 +73,7 @@ export class Site implements Pages {
     this.#hostCode = readFileSync(join(ownFolder, 'member/host.js'), 'utf8');
   }
 
-  hostScript(mayFound: boolean): string {
+  hostScript(mayFound: Settings['mayFound']): string {
     return hostScript(this.#hostCode, this.origin, { ...this.#settings, mayFound });
   }
 

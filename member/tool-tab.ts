@@ -30,6 +30,7 @@ const RESTORE_TIMEOUT_MS = 24 * 3_600_000;
 /** The kind of failure for each of the library's error codes. */
 const FAILURES: Readonly<Record<string, Failure>> = {
   'nobody-there': 'unreachable',
+  'data-away': 'unreachable',
   'signaling-invalid': 'unreachable',
   'signaling-unreachable': 'unreachable',
   timeout: 'unreachable',

@@ -12,7 +12,7 @@ import { CommandError } from '../exit.ts';
 import type { Health } from '../page/health.ts';
 import { CONTINUE_TIMEOUT_MS } from '../page/report.ts';
 import { describeStatus, statusOf } from '../status/status.ts';
-import { confirmByName } from '../terminal.ts';
+import { confirmByName, printable } from '../terminal.ts';
 import { withGuest, type CallTool } from '../tool-tab.ts';
 import { browserOf, type Subcommand } from './subcommand.ts';
 
@@ -60,7 +60,11 @@ ${SECRET_USAGE}`,
       if (before.diskCount === 0 || before.hasUnknownKeys) console.log(NO_COPY);
       if (!values.yes) await confirmByName(network, context.signal);
       await call('askToContinue', peer, before.lineage);
-      const after = await untilAvailable(call, network, context.signal);
+      const after = await untilAvailable(
+        call,
+        { network, lineage: before.lineage },
+        context.signal,
+      );
       console.log(
         after.lineage === before.lineage
           ? 'The missing peers have returned, so nothing was changed.'
@@ -70,10 +74,10 @@ ${SECRET_USAGE}`,
   },
 };
 
-/** The guest follows the always-on peer into the new lineage by itself. */
+/** The guest follows the always-on peer out of `lineage` by itself. */
 async function untilAvailable(
   call: CallTool,
-  network: string,
+  { network, lineage }: { readonly network: string; readonly lineage: string },
   signal: AbortSignal,
 ): Promise<Health> {
   for (const untilMs = performance.now() + CONTINUE_TIMEOUT_MS; performance.now() < untilMs;) {
@@ -82,6 +86,14 @@ async function untilAvailable(
       throw error;
     });
     if (health && statusOf(network, health).state === 'available') return health;
+
+    const failure = health && (await call('continueFailure', health.alwaysOn, lineage));
+    if (failure) {
+      throw new CommandError(
+        'blocked',
+        `The always-on peer could not continue: ${printable(failure)}`,
+      );
+    }
     await pause(LOOK_MS, signal);
   }
   throw new CommandError(

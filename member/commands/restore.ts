@@ -19,7 +19,7 @@ import {
   TEXT,
   TEXTS,
 } from '../arguments.ts';
-import { MARKS, MAY_FOUND, PARTIAL_RESTORE, PROFILE } from '../data-folder.ts';
+import { IS_NEW, MARKS, MAY_FOUND, PARTIAL_RESTORE, PROFILE } from '../data-folder.ts';
 import { CommandError, onDisk } from '../exit.ts';
 import { applicationOf } from '../options.ts';
 import type { Connection, RestoreRequest } from '../page/tool-contract.ts';
@@ -49,10 +49,15 @@ const OPTIONS = {
 } as const;
 
 /** What a folder without data may contain. */
-const HARMLESS = new Set([MAY_FOUND, MARKS, 'lost+found']);
+const HARMLESS = new Set([IS_NEW, MAY_FOUND, MARKS, 'lost+found']);
 
 /** The errors of a join that finds no peer. The signaling server may have stopped with the always-on peer. */
-const ABSENT = new Set<unknown>(['nobody-there', 'signaling-unreachable', 'signaling-invalid']);
+const ABSENT = new Set<unknown>([
+  'nobody-there',
+  'data-away',
+  'signaling-unreachable',
+  'signaling-invalid',
+]);
 
 export const restore: Subcommand = {
   usage: `tabring-member restore FILE --network NAME [--data FOLDER] [--replace] [OPTION …]
@@ -202,7 +207,7 @@ async function inNewProfile<T>(data: string, make: (profile: string) => Promise<
     const result = await make(partial);
     // If a peer has been started with the folder meanwhile, its profile is in the way and the rename fails.
     await writing(() => rename(join(partial, PROFILE), join(data, PROFILE)));
-    await rm(join(data, MAY_FOUND), { force: true });
+    for (const name of [IS_NEW, MAY_FOUND]) await rm(join(data, name), { force: true });
     return result;
   } finally {
     await rm(partial, { recursive: true, force: true, maxRetries: 5 });

@@ -35,11 +35,13 @@ export interface BackupTool {
 
 /** What the page of the subcommands offers. */
 export interface Tool extends BackupTool {
-  /** Joins as a guest. */
+  /** Joins as a guest. It does not wait for a browser with the network's data. */
   join(connection: Connection): Promise<void>;
   health(): Promise<Health>;
   /** Asks an always-on peer to continue this lineage for good. Resolves when it has begun. */
   askToContinue(peer: string, lineage: string): Promise<void>;
+  /** Why one of these always-on peers has failed to continue that lineage; null if none says so. */
+  continueFailure(peers: readonly string[], lineage: string): Promise<string | null>;
   /** Removes the reports of a rollback that these peers have made. */
   resolve(peers: readonly string[]): Promise<void>;
   /** Fills this browser's storage from the snapshot at `SNAPSHOT_PATH`. Resolves to the id of the new lineage. */

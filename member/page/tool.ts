@@ -4,11 +4,11 @@ import {
   type Joined,
   type MemberHost,
 } from '../../src/api/lifecycle/member-host.ts';
-import { Tabring, type PeerId } from '../../src/index.ts';
+import { Tabring, TabringError, type PeerId } from '../../src/index.ts';
 import { openFiles } from '../../src/services/files/index.ts';
 import { restore, restoreFiles, SnapshotError } from '../../src/snapshots/index.ts';
 import { healthOf } from './health.ts';
-import { CONTINUE_HANDLER, REPORT_NAME, type Report } from './report.ts';
+import { CONTINUE_FAILURE_HANDLER, CONTINUE_HANDLER, REPORT_NAME, type Report } from './report.ts';
 import { backupTool, required, serveTool } from './serve-tool.ts';
 import { SNAPSHOT_PATH, type Tool } from './tool-contract.ts';
 
@@ -19,6 +19,11 @@ const NEWS_MS = 5_000;
 
 /** The disk of a restore has this much more space than its files need. */
 const SPARE_BYTES = 1e9;
+
+const NOBODY_ONLINE = 'no browser that keeps its data is online';
+
+/** A peer that is restarting answers no request. */
+const ASK_MS = 2_000;
 
 let joined: Joined | null = null;
 let joinedMs = 0;
@@ -33,7 +38,14 @@ const tool: Tool = {
 
   async join({ secret: given, ...connection }) {
     const secret = typeof given === 'object' ? Uint8Array.from(given) : given;
-    await Tabring.join({ ...connection, secret, role: 'guest', label: 'tabring-member' });
+    await new Promise((resolve, reject) => {
+      const onObstacle = (error: TabringError): void => {
+        // The command ends the browser, and with it the join.
+        if (error.code === 'data-away') reject(new TabringError(error.code, NOBODY_ONLINE));
+      };
+      const options = { ...connection, secret, label: 'tabring-member', onObstacle };
+      Tabring.join({ ...options, role: 'guest' }).then(resolve, reject);
+    });
     joinedMs = performance.now();
   },
 
@@ -47,6 +59,17 @@ const tool: Tool = {
 
   async askToContinue(peer, lineage) {
     await required(joined).ring.request(peer as PeerId, lineage, { handler: CONTINUE_HANDLER });
+  },
+
+  async continueFailure(peers, lineage) {
+    const { ring } = required(joined);
+    const options = { handler: CONTINUE_FAILURE_HANDLER, timeoutMs: ASK_MS };
+    // A peer that does not answer may be at work. One of 0.9.0 has no such handler.
+    const answers = await Promise.allSettled(
+      peers.map(peer => ring.request(peer as PeerId, lineage, options)),
+    );
+    const values = answers.map(answer => answer.status === 'fulfilled' && answer.value);
+    return values.find(value => typeof value === 'string') ?? null;
   },
 
   async resolve(peers) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { before, describe, it } from 'node:test';
@@ -18,6 +18,7 @@ import { DIST, packedPackage } from '../../../support/runner/package.ts';
 import { long } from '../../../support/scale.ts';
 import { DELETE_WEBRTC, NO_GRACE, withLab, type Lab, type Tab } from '../harness.ts';
 import { untilTrue, within } from '../../../../scripts/lab/processes.ts';
+import { Operator, type Run as OperatorRun } from '../operator.ts';
 import type {} from '../pages/keeping.ts';
 import { get, put, ringPath, withServer } from '../rings.ts';
 
@@ -31,7 +32,6 @@ const START_MS = 90_000;
 const END_MS = 45_000;
 const TIMED = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ (.*)/;
 const SECRET = 'for members';
-const TOKEN = 'a token of the operator';
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 
 /** The entries of the package, except those that need Node or another package. */
@@ -57,17 +57,17 @@ type Run = {
   readonly said: (pattern: RegExp, count?: number) => Promise<string[]>;
 };
 
-type How = { cwd: string; signal: NodeJS.Signals; env?: NodeJS.ProcessEnv };
+type How = { cwd: string; signal: NodeJS.Signals };
 
 /** Runs the command, then sends the signal to its whole process group, as a terminal does. Returns its output. */
 async function withMember(
   command: readonly string[],
-  { cwd, signal, env }: How,
+  { cwd, signal }: How,
   test: (run: Run) => Promise<unknown>,
 ): Promise<string> {
   const child = spawn(process.execPath, [...command, `--browser-flag=${ONLY_THIS_MACHINE}`], {
     cwd,
-    env: { ...process.env, TABRING_SECRET: SECRET, npm_command: 'test', ...env },
+    env: { ...process.env, TABRING_SECRET: SECRET, npm_command: 'test' },
     stdio: ['ignore', 'pipe', 'inherit'],
     detached: true,
   });
@@ -162,7 +162,6 @@ async function assertKeys(tab: Tab): Promise<void> {
 describe('tabring-member', () => {
   const folder = temporaryFolder();
   const plain: How = { cwd: folder, signal: 'SIGTERM' };
-  const withToken: How = { ...plain, env: { TABRING_SIGNALING_TOKEN: TOKEN } };
   let bin = '';
   const command = (...args: string[]): string[] => [bin, '--network', 'test', ...args];
   const runToEnd = (args: string[]) =>
@@ -215,7 +214,6 @@ describe('tabring-member', () => {
   it('keeps its data over a restart of both servers, while a new device waits', () =>
     withLab({}, async lab => {
       const options = {
-        operatorToken: TOKEN,
         marksFile: join(folder, 'marks.json'),
         rendezvous: { graceMs: 0 },
       };
@@ -224,7 +222,7 @@ describe('tabring-member', () => {
       const args = command('--signaling', url, '--data', 'restarted');
       try {
         let ann!: Tab;
-        await withMember(args, withToken, async ({ said }) => {
+        await withMember(args, plain, async ({ said }) => {
           await said(/^tab 1: is on the ring/);
           ann = await visit(lab, url, 'member');
           await Promise.all(KEYS.map(key => put(ann, key, key)));
@@ -235,20 +233,20 @@ describe('tabring-member', () => {
 
         const device = await lab.browsers[0]!.newContext();
         const bob = await arrive(lab, url, 'auto', device);
-        assert.deepEqual(await seenBy(bob, 1), ['always-on-away']);
+        assert.deepEqual(await seenBy(bob, 1), ['data-away']);
         // The waiting tab does not block another tab of its browser.
         const guest = await arrive(lab, url, 'guest', device);
-        assert.deepEqual(await seenBy(guest, 1), ['nobody-there']);
-        const log = await withMember(args, withToken, async () => {
-          assert.deepEqual(await seenBy(bob, 2), ['always-on-away', 'joined']);
+        assert.deepEqual(await seenBy(guest, 1), ['data-away']);
+        await withMember(args, plain, async () => {
+          assert.deepEqual(await seenBy(bob, 2), ['data-away', 'joined']);
           await assertKeys(bob);
         });
-        assert.doesNotMatch(log, /token/);
+        await guest.close();
         await bob.close();
 
         // The folder founds no other network, and the peer outwaits a server that starts after it.
         await server.close();
-        await withMember([...args, '--network', 'another'], withToken, async ({ said }) => {
+        await withMember([...args, '--network', 'another'], plain, async ({ said }) => {
           await said(/^tab 1: could not join, retrying: The signaling server/);
           server = await startSignaling({ ...options, port });
           await said(/^tab 1: waits for a member: .* has belonged to a network/);
@@ -258,12 +256,51 @@ describe('tabring-member', () => {
       }
     }));
 
-  it('logs a refused token, and the conflicts and the end of a merge', () =>
+  it('waits for the data of a lost disk until its operator creates may-found, and says at once that it cannot continue', () =>
+    withLab(NO_GRACE, async lab => {
+      const { url } = lab.signaling;
+      const operator = new Operator(url, SECRET);
+      const start = (): OperatorRun => operator.run('--network test --data new --module never.js');
+      const module = 'export const options = { mayContinue: false }; export default () => {};';
+      writeFileSync(operator.path('never.js'), module);
+      try {
+        const lost = operator.run('--network test --data lost');
+        await lost.said(/tab 1: is on the ring/);
+        const guest = await visit(lab, url, 'guest');
+        await put(guest, 'hall', 'Ann');
+        await guest.close();
+        await lost.stop();
+
+        const waiting = start();
+        await waiting.said(/waits for a member: this network has data.*may-found/);
+        await operator.run('status --network test').ends(3, /no browser that keeps its data/);
+        await waiting.stop();
+
+        writeFileSync(operator.path('new/may-found'), '');
+        const fresh = start();
+        await fresh.said(/status: keys: all available/);
+        const ann = await visit(lab, url, 'member');
+        assert.equal(await get(ann, 'hall'), undefined);
+        await put(ann, 'hall', 'Bob');
+        await fresh.stop();
+
+        // This disk is lost too, and the next peer finds only Ann.
+        rmSync(operator.path('new'), { recursive: true });
+        await start().said(/status: keys: all blocked/);
+        await operator
+          .run('continue --network test --yes')
+          .ends(4, /could not continue: .*mayContinue/);
+      } finally {
+        await operator.stopAll();
+      }
+    }));
+
+  it('logs the conflicts and the end of a merge', () =>
     withLab(NO_GRACE, async lab => {
       const { url } = lab.signaling;
       const args = command('--signaling', url, '--data', 'merging');
-      await withMember(args, withToken, async ({ said }) => {
-        await said(/^tab 1: The signaling server has not accepted the token/);
+      await withMember(args, plain, async ({ said }) => {
+        await said(/^tab 1: is on the ring/);
         await put(await visit(lab, url, 'guest'), 'hall', 'Ann');
         // Without a signaling server, Bob founds a network of his own.
         const bob = await openApart(lab);
