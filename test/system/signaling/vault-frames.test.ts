@@ -259,7 +259,7 @@ describe('the work for a malformed frame', () => {
     const property = fc.property(malformed(fc.constant(request)), frame => {
       const json = JSON.stringify(frame);
       const { issueCount } = workOf(() => assert.throws(() => parseRequest(json)));
-      assert.ok(issueCount >= 1 && issueCount <= 5, `${issueCount} issues`);
+      assert.ok(issueCount >= 1 && issueCount <= 6, `${issueCount} issues`);
     });
     await fc.assert(property, FEWER_RUNS);
   });

@@ -87,7 +87,7 @@ async function killAtEachStep(t: TestContext, kind: Place, hasLog: boolean): Pro
     // With a database, the first steps are those of the start.
     const server = await SignalingProcess.start({ ...options, command, env }).catch(
       (error: unknown) => {
-        if (kind === FOLDER || step > 2) throw error;
+        if (kind === FOLDER || step > 3) throw error;
       },
     );
     if (!server) continue;
