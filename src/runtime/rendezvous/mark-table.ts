@@ -120,10 +120,9 @@ export class MarkTable {
     room.pages.set(id, page);
 
     try {
-      const mark = await this.#update(network, same => same, page);
-      const standing = standingIn(mark, this.#lineagesOf(network, mark), claim.lineage);
-      page.standing = claim.data === 'kept' ? 'own' : standing;
-      return page.standing === 'free' && claim.data === 'wanted' ? 'limited' : page.standing;
+      await this.#update(network, same => same, page);
+      const standing = page.standing ?? 'free';
+      return standing === 'free' && claim.data === 'wanted' ? 'limited' : standing;
     } catch (error) {
       this.#ports.onError(error);
       return claim.data === 'kept' ? 'own' : 'failed'; // Invariant 3. The next review saves it.
@@ -208,6 +207,9 @@ export class MarkTable {
     try {
       const mark = await this.#ports.store.update(network, editStored);
       if (creator?.address) this.#countCreation(creator.address);
+
+      // In the same step, so that the next change finds the asker answered, and announces itself to it.
+      if (asker) asker.standing = this.#standingOf(network, mark, asker.claim);
       if (mark) this.#announce(network, mark);
       if (mark || !this.#ports.store.isShared) reviewMs = REVIEW_MS;
       return mark;
@@ -215,6 +217,10 @@ export class MarkTable {
       const room = this.#rooms.get(network);
       if (room) room.reviewAt = this.#ports.now() + reviewMs;
     }
+  }
+
+  #standingOf(network: string, mark: Mark | null, { data, lineage }: MarkClaim): MarkStanding {
+    return data === 'kept' ? 'own' : standingIn(mark, this.#lineagesOf(network, mark), lineage);
   }
 
   /** The page that sets the mark of a network that has none. A keeper goes before a first write. */

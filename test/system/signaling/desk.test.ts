@@ -147,6 +147,13 @@ describe('the mark of a network', () => {
     assert.deepEqual(await world.find(), { type: 'members', members: ['cy', 'ann'] });
   });
 
+  it('is announced to a member that has registered in the same moment', async () => {
+    const world = serve();
+    await Promise.all([world.claim('bob', 'none', { lineage: 'M' }), world.claim('ann', 'wanted')]);
+    assert.deepEqual(world.sent, [['bob', ['L']]]);
+    assert.deepEqual(await world.find(), { type: 'members', members: ['ann'] });
+  });
+
   it('voids an unwritten lineage, and never refuses one with data', async () => {
     const world = serve();
     await world.claim('ann', 'wanted');
