@@ -102,8 +102,8 @@ function reunionBytes(): Promise<number> {
   const sim = new Simulation({ seed: 1, hasCodec: false });
   const story = async (): Promise<number> => {
     const rings: Tabring[] = [];
-    for (const browser of PEOPLE)
-      rings.push(await sim.join({ network: 'rows', mayContinue: true }, { browser }));
+    const options = { network: 'rows', mayContinue: true };
+    for (const browser of PEOPLE) rings.push(await sim.join(options, { browser }));
     const [ann, , cem] = rings as [Tabring, Tabring, Tabring];
     await sim.sleep(10_000);
     await tasksOf(ann).insertAll(newTasks(ROW_COUNT));

@@ -106,7 +106,12 @@ export type {
   StoreSnapshot,
 } from './api/monitoring/snapshot.ts';
 export type { Environment } from './api/platform/environment.ts';
-export { CodedError, TabringError, type TabringErrorCode } from './core/kernel/errors.ts';
+export {
+  CodedError,
+  TabringError,
+  type DataAway,
+  type TabringErrorCode,
+} from './core/kernel/errors.ts';
 export { isRetryable } from './core/kernel/retry.ts';
 export type { Closable, Closing } from './api/lifecycle/closing.ts';
 export { SPACE, idOf, type Id } from './core/kernel/identifier.ts';

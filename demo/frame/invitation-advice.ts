@@ -41,7 +41,7 @@ export function adviceFor(link: URL, origin: string, signaling: string | undefin
     advice.push({
       isBlocking: false,
       title: 'This link is not a secure context.',
-      text: 'Over plain http a device can join, but it keeps its replicas in memory only and loses them when its tab closes. Serve the demo over https to store them on disk.',
+      text: 'Over plain http a device can join, but only as a guest, which stores nothing and works only while a browser with the data is open. Serve the demo over https to let it store data.',
     });
   }
   if (signaling === undefined) {

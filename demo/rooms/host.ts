@@ -1,6 +1,6 @@
-import { Tabring } from 'tabring';
+import { Tabring, type TabringError } from 'tabring';
 import type { Client } from 'tabring/client';
-import { RingStatusElement } from 'tabring/elements';
+import { explainError, RingStatusElement } from 'tabring/elements';
 import type { Gateway } from 'tabring/gateway';
 import type { PageOptions } from '../frame/address.ts';
 import { offerFreshStart } from '../frame/afresh.ts';
@@ -32,11 +32,18 @@ export function isHosted(network: string): boolean {
   return localStorage.getItem(`rooms secret ${network}`) !== null;
 }
 
+/** Replaces the hint "Connecting…". */
+function showObstacle(obstacle: TabringError): void {
+  const { title, advice } = explainError(obstacle);
+  find('#rooms .hint', HTMLElement).textContent = `${title}. ${advice}`;
+}
+
 /** Without `device`, the client is the host, who is an admin. */
 export async function startHost(options: PageOptions, device?: string): Promise<Host> {
   // Without a secret, a guest could join the ring as a peer, whom no rule binds.
   const ring = await Tabring.join({
     ...options,
+    onObstacle: showObstacle,
     secret: await kept(`rooms secret ${options.network}`),
   });
   find('ring-status', RingStatusElement).ring = ring;

@@ -15,14 +15,14 @@ import { StoredData } from './stored-data.tsx';
 const options = { ...boardOptions(pageOptions('tasks')), mayContinue: true };
 
 function App() {
-  const { ring, error } = useRing(options);
+  const { ring, error, obstacle } = useRing(options);
   useEffect(() => {
     if (ring === null) return;
     document.title = `${peerName(ring.id)} · task board · tabring`;
     showPeer(ring);
   }, [ring]);
-  if (error) {
-    const { title, advice } = explainError(error);
+  if (error ?? obstacle) {
+    const { title, advice } = explainError(error ?? obstacle);
     return <p role="alert">{`${title}. ${advice}`}</p>;
   }
   if (!ring) return <p className="hint">Joining…</p>;

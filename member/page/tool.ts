@@ -33,6 +33,11 @@ const host: MemberHost = async (options, join) => {
   return joined.ring;
 };
 
+/** An open network has no such option: an undefined one is refused. */
+function secretOption(secret: string | Uint8Array | undefined): { secret?: string | Uint8Array } {
+  return secret === undefined ? {} : { secret };
+}
+
 const tool: Tool = {
   ...backupTool(() => required(joined).ring),
 
@@ -43,7 +48,12 @@ const tool: Tool = {
         // The command ends the browser, and with it the join.
         if (error.code === 'data-away') reject(new TabringError(error.code, NOBODY_ONLINE));
       };
-      const options = { ...connection, secret, label: 'tabring-member', onObstacle };
+      const options = {
+        ...connection,
+        ...secretOption(secret),
+        label: 'tabring-member',
+        onObstacle,
+      };
       Tabring.join({ ...options, role: 'guest' }).then(resolve, reject);
     });
     joinedMs = performance.now();
@@ -77,7 +87,8 @@ const tool: Tool = {
     await Promise.all(peers.map(peer => reports.delete(peer)));
   },
 
-  async restore(request) {
+  async restore({ secret, ...others }) {
+    const request = { ...others, ...secretOption(secret) };
     const { lineage, snapshot } = await restore(snapshotBytes, request).catch((error: unknown) => {
       if (!(error instanceof SnapshotError && error.code === 'same-network')) throw error;
       const text = `The snapshot is of this network. Restore it under another name or secret, or pass --replace to discard all writes since the backup.`;
@@ -85,8 +96,12 @@ const tool: Tool = {
     });
     if (snapshot.fileCount === 0) return lineage;
     // Without a signaling server the peer meets no other one. It does not leave, so that its store stays.
-    const { network, secret } = request;
-    const ring = await Tabring.join({ network, secret, role: 'always-on', mayFound: false });
+    const ring = await Tabring.join({
+      network: request.network,
+      ...secretOption(secret),
+      role: 'always-on',
+      mayFound: false,
+    });
     const files = await openFiles(ring, { space: 2 * snapshot.bytes + SPARE_BYTES });
     await restoreFiles(files, snapshotBytes);
     await files.close();

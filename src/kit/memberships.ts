@@ -1,3 +1,5 @@
+import { lacksSecret } from '../api/arguments.ts';
+import { tellObstacle } from '../api/lifecycle/obstacles.ts';
 import { checkLabel } from '../api/lifecycle/roles.ts';
 import { partsOfRings } from '../api/tabring.ts';
 import { Tabring, TabringError, type JoinOptions } from '../index.ts';
@@ -14,6 +16,7 @@ import { afterWrites, unsentOf, writesOf } from './writes.ts';
 
 /* The life cycle of the rings that components hold: `<tab-ring>`, and `useRing` of React and Vue. */
 
+export { lacksSecret };
 export { logoutCount, type JoinWish } from '../runtime/store/logouts.ts';
 
 // At once, because the logout may come before the page's first component.
@@ -25,6 +28,8 @@ export interface RingState {
   readonly ring: Tabring | null;
   /** Why the tab could not join, or why the ring has ended; null otherwise. It stays while a join that may succeed later is repeated. */
   readonly error: ViewError | null;
+  /** Why the join has to wait, as `onObstacle` gets it: for example `data-away`. Missing unless it waits. */
+  readonly obstacle?: TabringError;
 }
 
 export const JOINING: RingState = { ring: null, error: null };
@@ -65,6 +70,7 @@ export function keyOf(options: JoinOptions): string {
   const { store, label } = options;
   const compared: Record<string, unknown> = { ...options, signal: undefined };
   if (typeof store === 'object' && store !== null) compared['store'] = identityOf(store);
+  if (lacksSecret(options)) compared['secret'] = null; // It must not share the ring of the open network.
   if (isLabel(label)) delete compared['label'];
   for (const name of CALLBACKS) if (typeof options[name] === 'function') delete compared[name];
   return JSON.stringify(compared, (_name, value: unknown) => {
@@ -245,7 +251,8 @@ export class Membership {
     type Callbacks = Record<string, ((...values: unknown[]) => unknown) | undefined>;
     const latest = (): Callbacks => this.#options as unknown as Callbacks;
     const given = Object.keys(latest()).filter(name => typeof latest()[name] === 'function');
-    const callbacks = [...given, ...CALLBACKS.filter(name => !latest()[name])].map(name => [
+    const names = [...given, ...CALLBACKS.filter(name => !latest()[name])];
+    const callbacks = names.map(name => [
       name,
       (...values: unknown[]) => latest()[name]?.(...values),
     ]);
@@ -253,7 +260,20 @@ export class Membership {
     const wishes = (): JoinWish[] =>
       [...this.#components.keys()].flatMap(listener => this.#wishes.get(listener) ?? []);
     markJoinOfComponents(signal, wishes);
-    return this.#join({ ...this.#options, ...Object.fromEntries(callbacks), signal });
+    const joinOptions: JoinOptions = { ...this.#options, ...Object.fromEntries(callbacks), signal };
+
+    // An invalid callback is passed on, so that `join` reports it.
+    if (!names.includes('onObstacle')) return this.#join(joinOptions);
+    return this.#join({ ...joinOptions, onObstacle: obstacle => this.#onObstacle(obstacle) });
+  }
+
+  #onObstacle(obstacle: TabringError): void {
+    // The error of the last attempt stays during the next one. The exception is the wait for data, which has no end.
+    if (!this.state.error || obstacle.code === 'data-away') {
+      this.state = { ...JOINING, obstacle };
+      this.#tell();
+    }
+    tellObstacle(obstacle, this.#options.onObstacle);
   }
 
   #watch(ring: Tabring): void {

@@ -14,6 +14,7 @@ import {
   enter,
   JOINING,
   keyOf,
+  lacksSecret,
   logoutCount,
   memberships,
   type RingState,
@@ -29,7 +30,7 @@ const useCommitEffect = typeof document === 'undefined' ? useEffect : useLayoutE
  * Joins a network, and closes the ring after the last component that uses it is unmounted and its edits are sent. Components with equal options
  * share one ring; other options give another ring. Callbacks, `label` and `signal` are not compared, and a `store` object is
  * compared by identity. If the component creates a new `store` on every render, the first one is used. Pass null while the
- * options are not known.
+ * options are not known. It also waits while `secret` is undefined.
  *
  * It never gives a closed ring. After the ring's end, `ring` is null and `error` says why, such as `forgotten`.
  *
@@ -46,7 +47,7 @@ const useCommitEffect = typeof document === 'undefined' ? useEffect : useLayoutE
  */
 export function useRing(given: JoinOptions | null | undefined): RingState {
   const store = useStableStore(given?.store, given ? keyOf({ ...given, store: undefined }) : '');
-  const options = given && { ...given, store };
+  const options = given && !lacksSecret(given) ? { ...given, store } : null;
   const key = options ? keyOf(options) : '';
   const wish = useMemo(() => ({ logoutCount: logoutCount() }), [key]);
   const own = useRef(() => {});

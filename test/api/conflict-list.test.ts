@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { partitionOfConflict } from '../../src/core/replication/lineage/changes/conflicts.ts';
 import type { Tabring } from '../../src/index.ts';
 import { Simulation } from '../../src/simulation/index.ts';
-import { CONTINUING, untilWhole } from '../support/world.ts';
+import { FORKING, untilWhole } from '../support/world.ts';
 
 /** Runs the test in a network of four tabs, after a merge that has listed this many keys. */
 function withConflicts(
@@ -13,7 +13,7 @@ function withConflicts(
   return sim.drive(
     async () => {
       const rings: Tabring[] = [];
-      while (rings.length < 4) rings.push(await sim.join(CONTINUING));
+      while (rings.length < 4) rings.push(await sim.join(FORKING));
       await untilWhole(sim);
       const [ring, alone] = [rings[0]!, rings[3]!];
       sim.partition([[sim.tabOf(alone).id]]);

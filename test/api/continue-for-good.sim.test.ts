@@ -212,7 +212,7 @@ describe('continueWithout({ forGood: true })', () => {
       world.sim.close(ann);
       world.sim.destroy(server);
       await world.sim.sleep(20_000);
-      const replacement = await world.join({ role: 'always-on' });
+      const replacement = await world.join({ role: 'always-on', mayFound: 'always' });
       ann = await world.sim.reload(ann);
       await world.until(() => ann.missing?.canContinue);
       await ann.continueWithout();

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import {
+  Tabring,
   TabringError,
   type Change,
   type JoinOptions,
@@ -8,7 +9,8 @@ import {
 } from '../../src/index.ts';
 import { MemoryStore } from '../../src/runtime/store/memory-store.ts';
 import { createPeerId, storeNameOf } from '../../src/runtime/store/store-name.ts';
-import { expectCode, tabringCodeOf } from '../support/errors.ts';
+import { restore } from '../../src/snapshots/index.ts';
+import { expectCode, tabringCodeOf, tabringErrorOf } from '../support/errors.ts';
 import { dispatchPageHide } from '../support/page-cache.ts';
 import { sleep } from '../support/promises.ts';
 import { restoredStubs } from '../support/stubs.ts';
@@ -200,19 +202,49 @@ describe('Tabring in one page', function () {
     expect([...seen]).to.deep.equal([`${id} ${position}`]);
   });
 
-  it('has its values after the page was away, also where there are no Web Locks', async () => {
+  it("has its values after the page was away, also with store: 'memory' and no Web Locks", async () => {
     stubs.replace(navigator, 'locks', undefined);
-    const ring = await join({ store: 'indexeddb' });
-    const told = new Promise(resolve => ring.on('memoryonly', resolve));
-    expect(ring.snapshot().platform.storage).to.equal('memory');
-    expect(await told)
-      .to.have.property('message')
-      .that.includes('in memory only');
+    const ring = await join({ store: 'memory' });
     const { id } = ring;
     await ring.put('a', 1);
     await goAwayAndReturn();
     expect(await ring.get('a')).to.equal(1);
     expect(ring.id).to.equal(id);
+  });
+
+  it('founds nothing after a fallback to memory, and stays a guest of the others', async () => {
+    stubs.replace(navigator, 'locks', undefined);
+    const options = { network: crypto.randomUUID(), store: 'indexeddb', role: 'host' } as const;
+    const refusal = await tabringErrorOf(join(options));
+    expect(refusal.code).to.equal('nobody-there');
+    expect(refusal.message).to.include('cannot store data').and.include("store: 'memory'");
+
+    const member = await join({ network: options.network, store: 'memory' });
+    const ring = await join(options);
+    const told = new Promise(resolve => ring.on('memoryonly', resolve));
+    ring.setRole('member');
+    await ring.put('a', 1);
+    expect(await member.get('a')).to.equal(1);
+    expect([ring.role, ring.snapshot().replicas.activeCells]).to.deep.equal(['guest', 0]);
+    expect(await told)
+      .to.have.property('message')
+      .that.includes('in memory only');
+  });
+
+  it('refuses a secret that is undefined, wherever it selects a network', async () => {
+    const options = { network: crypto.randomUUID(), secret: undefined };
+    const bytes = new Uint8Array();
+    for (const call of [
+      () => Tabring.join(options),
+      () => Tabring.forget(options),
+      () => Tabring.pending(options),
+      () => Tabring.import(bytes, options),
+      () => restore(new Blob([bytes]), options),
+    ]) {
+      const { code, message } = await tabringErrorOf(call);
+      expect(code).to.equal('invalid-argument');
+      expect(message).to.include('secret is undefined');
+    }
   });
 
   it('says so when there is a store that it cannot open', async () => {

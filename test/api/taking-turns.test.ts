@@ -118,7 +118,7 @@ describe('people who take turns', () => {
   it('do not revive a merged network with a store that the merge has emptied', () => {
     const group = new Group();
     const { rings, sim } = group;
-    return group.run({ mayContinue: true }, async () => {
+    return group.run({ mayContinue: true, mayFound: 'always' }, async () => {
       await group.open('bob', 'cem');
       await Promise.all([rings.bob.continueWithout(), rings.cem.continueWithout()]);
       await sim.sleep(30_000);

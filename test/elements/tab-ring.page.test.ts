@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { PropertyValues } from 'lit';
 import { ProblemEvent, StatusChangeEvent } from '../../src/api/events.ts';
 import type { JoinOptions } from '../../src/api/options.ts';
-import type { Tabring } from '../../src/api/tabring.ts';
+import { Tabring } from '../../src/api/tabring.ts';
 import {
   RingView,
   TabRing,
@@ -12,6 +12,7 @@ import {
 import { TabringError } from '../../src/core/kernel/errors.ts';
 import { expectCode, tabringErrorOf } from '../support/errors.ts';
 import { sleep } from '../support/promises.ts';
+import { expectWarning } from '../support/warnings.ts';
 import { FakeRing } from './fake-ring.ts';
 import { all, frames, one, Playground, textOf, until, update } from './helpers.ts';
 
@@ -460,16 +461,35 @@ describe('<tab-ring>', () => {
     page.add(element);
     await until(() => joins.asked.length === 1, 'asked');
     await shows('Connecting');
-    const away = new TabringError('data-away', 'away');
-    joins.asked[0]!.onObstacle!(away);
+    const away = new TabringError('data-away', 'for developers', {
+      away: { keeperCount: 2, isCrowd: false, sinceMs: Date.UTC(2020, 5, 15) },
+    });
+    const whoAndWhen = /2 browsers have the data\. Last online: Jun 1\d, 2020/;
+    await expectWarning(/for developers/, async () => joins.asked[0]!.onObstacle!(away));
     await shows('Waiting for the device that keeps the data');
+    expect(textOf(one(element, '[part=error]')))
+      .to.match(whoAndWhen)
+      .and.not.include('developers');
+    expect(textOf(one(status, '[part=waiting]'))).to.match(whoAndWhen);
     open();
     const ring = await element.ready;
     await shows('Connected');
     ring.dispatchEvent(new ProblemEvent(away));
     await shows('Waiting for the device that keeps the data');
+    expect(textOf(one(status, '[part=waiting]'))).to.match(whoAndWhen);
     ring.dispatchEvent(new StatusChangeEvent(ring.status));
     await shows('Connected');
+  });
+
+  it('does not open the open network for a secret that is undefined', async () => {
+    const element = page.add(
+      Object.assign(make(), {
+        joinRing: (options: JoinOptions) => Tabring.join(options),
+        secret: undefined,
+      }),
+    );
+    await until(() => all(element, '[role=alert]').length === 1, 'the error is shown');
+    expect(textOf(one(element, '[role=alert]'))).to.include('secret is undefined');
   });
 
   it('lets nobody hear of a rejection who did not ask', async () => {

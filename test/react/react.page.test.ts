@@ -53,6 +53,25 @@ describe('the hooks for React', () => {
     return leaveAll();
   });
 
+  it('wait for a secret that is undefined, instead of opening the open network', async () => {
+    await join({ network });
+    let signIn: (secret: string) => void = () => {};
+    const seen = new Set<string>();
+    show(() => {
+      const [secret, set] = useState<string>();
+      signIn = set;
+      const { ring, error } = useRing({ network, secret, store: 'memory' });
+      const text = error?.message ?? ring?.status ?? 'waiting';
+      seen.add(text);
+      return text;
+    });
+    await isShown('waiting');
+    await join({ network }); // A join of the hook would have begun before this one.
+    signIn('a secret');
+    await isShown('alone');
+    expect([...seen]).to.deep.equal(['waiting', 'alone']);
+  });
+
   it('show the rows of a query that is made anew each time, and stop with their component', async () => {
     const store = new MemoryStore();
     const tasks = tasksOf(store);

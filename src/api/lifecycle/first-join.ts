@@ -6,6 +6,7 @@ import type { CheckedOptions } from '../options.ts';
 import type { Platform, Tab } from '../platform/platform.ts';
 import type { JoinDeadline } from './join-deadline.ts';
 import type { JoinProgress } from './join-progress.ts';
+import { explainFallback } from './memory-only.ts';
 
 /** Loads the client of the signaling server, if the tab needs one. Further calls share the first one's result. */
 type Load = () => Promise<void>;
@@ -119,7 +120,7 @@ export class FirstJoin {
       const timeout = timeoutError(session, deadline.timeoutMs, error);
       // A session that fails to start ends by itself. But a page that was frozen meanwhile has begun another one.
       await session?.end();
-      throw deadline.isOver ? timeout : error;
+      throw deadline.isOver ? timeout : explainFallback(error, this.#options);
     }
   }
 

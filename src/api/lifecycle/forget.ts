@@ -1,6 +1,6 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import { checkBrowser } from '../../runtime/platform.ts';
-import { checkNetwork, checkSecret, invalid } from '../arguments.ts';
+import { checkNetwork, invalid, secretOf } from '../arguments.ts';
 import type { CheckedOptions } from '../options.ts';
 
 /** Names a network for `Tabring.pending`. */
@@ -31,5 +31,5 @@ export function checkStored(
   if (typeof options !== 'object' || options === null) {
     throw invalid(`${method} expects an object: { network, secret }`);
   }
-  return { network: checkNetwork(options.network), secret: checkSecret(options.secret) };
+  return { network: checkNetwork(options.network), secret: secretOf(options) };
 }

@@ -1,6 +1,8 @@
+import { TabringError } from '../../core/kernel/errors.ts';
 import type { Environment } from '../platform/environment.ts';
 import { MemoryOnlyEvent } from '../events.ts';
 import type { RingSnapshot } from '../monitoring/snapshot.ts';
+import type { CheckedOptions } from '../options.ts';
 
 const LOST = 'data that no other tab holds is lost when it closes';
 
@@ -22,4 +24,19 @@ export function tellMemoryOnly(
   const message = describeMemoryOnly(ring.snapshot().platform);
   if (message === null) return;
   ring.environment.after(0, () => ring.dispatchEvent(new MemoryOnlyEvent(message)));
+}
+
+/** Replaces the `nobody-there` of a tab that is a guest only for lack of a disk, because name and secret may well be right. */
+export function explainFallback(error: unknown, options: CheckedOptions): unknown {
+  const isNobodyThere = error instanceof TabringError && error.code === 'nobody-there';
+  if (!isNobodyThere || !options.hasFallenBack || options.mayFound === false) return error;
+
+  const [cause, step] = globalThis.isSecureContext
+    ? [
+        'the browser restricts it, as in Lockdown Mode',
+        'open it in another browser first, or use a vault',
+      ]
+    : ['it was not loaded over https', 'serve it over https or from localhost'];
+  const text = `no tab of this network is open, and this page cannot store data, because ${cause}: ${step}. If the data may end with its tabs, join with store: 'memory'`;
+  return new TabringError('nobody-there', text);
 }

@@ -14,7 +14,7 @@ import {
   openFile,
   type ImportOptions,
 } from '../../runtime/store/transfer.ts';
-import { checkNetwork, checkSecret, invalid } from '../arguments.ts';
+import { checkNetwork, invalid, secretOf } from '../arguments.ts';
 import { closedNetworkOf, storedNameOf } from '../platform/page-platform.ts';
 
 /** See `Tabring.export`. */
@@ -56,16 +56,13 @@ export async function importPeer(file: Blob | Uint8Array, options: ImportOptions
   return peer;
 }
 
-async function checkImport({
-  network: given,
-  secret,
-  replicas = 'keep',
-}: ImportOptions): Promise<Omit<ImportOptions, 'secret'>> {
+async function checkImport(options: ImportOptions): Promise<Omit<ImportOptions, 'secret'>> {
+  const { network: given, replicas = 'keep' } = options;
   if (replicas !== 'keep' && replicas !== 'relearn') {
     throw invalid("replicas must be 'keep' or 'relearn'");
   }
   const name = checkNetwork(given);
-  const network = (await closedNetworkOf(name, checkSecret(secret)))?.network ?? name;
+  const network = (await closedNetworkOf(name, secretOf(options)))?.network ?? name;
   return { network, replicas };
 }
 

@@ -1,3 +1,4 @@
+import type { TabringError } from '../../core/kernel/errors.ts';
 import type { VaultSnapshot } from '../../runtime/vault/vault-contract.ts';
 import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
@@ -150,6 +151,8 @@ export interface RingSnapshot {
     readonly storage: 'indexeddb' | 'memory' | 'custom';
     readonly hasWebLocks: boolean;
   };
+  /** Set while a tab without data waits for a browser that has it, after `join` has resolved. It is that of `data-away`. */
+  readonly dataAway?: Pick<TabringError, 'away'>;
   /** Where this peer's records are stored. */
   readonly store: StoreSnapshot;
   /** Diagnostic counters of this run, by name. The names may change between releases; `metrics()` is typed. */

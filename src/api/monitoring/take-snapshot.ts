@@ -18,8 +18,10 @@ export function takeSnapshot(parts: SnapshotParts): RingSnapshot {
   const driver = session?.driver ?? null;
   const kind = session?.storage ?? 'memory';
   const vault = session?.vault?.snapshot;
+  const obstacle = known.status === 'joining' ? session?.refusal : null;
   return peerSnapshot(driver?.peer ?? null, {
     ...known,
+    ...(obstacle?.code === 'data-away' && { dataAway: { away: obstacle.away } }),
     hosted: session?.hosted ?? [],
     ...(session?.holder && { holder: session.holder }),
     ...(vault && { vault }),

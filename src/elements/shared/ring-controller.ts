@@ -1,6 +1,7 @@
 import { ContextConsumer } from '@lit/context';
 import type { LitElement, ReactiveController } from 'lit';
 import type { Tabring, TabringEventMap } from '../../api/tabring.ts';
+import type { TabringError } from '../../core/kernel/errors.ts';
 import { logoutOf } from '../../kit/logout.ts';
 import { joinStateContext, ringContext, type JoinState } from './context.ts';
 
@@ -27,7 +28,7 @@ export class RingController implements ReactiveController {
   #provided: Tabring | undefined;
   /** Stays when the enclosing `<tab-ring>` loses its ring, until that element joins again. */
   #lastProvided: Tabring | undefined;
-  #joinState: JoinState | 'waiting' | number | undefined;
+  #joinState: JoinState | TabringError | number | undefined;
   #followed: Tabring | undefined;
   /** Whether the host was removed from the page, and has found no enclosing ring since. */
   #isLoose = false;
@@ -51,7 +52,8 @@ export class RingController implements ReactiveController {
       subscribe: true,
       callback: state => {
         this.#joinState = state;
-        if (state === 'joining' || state === 'idle') this.#lastProvided = undefined;
+        if (state === 'joining' || state === 'idle' || typeof state === 'object')
+          this.#lastProvided = undefined;
       },
     });
     host.addController(this);
@@ -71,7 +73,7 @@ export class RingController implements ReactiveController {
   get joinState(): JoinState | undefined {
     if (this.isForgotten) return 'left';
     const state = this.#joinState;
-    return state === 'waiting' || typeof state === 'number' ? 'joining' : state;
+    return typeof state === 'object' || typeof state === 'number' ? 'joining' : state;
   }
 
   /** How much of a long download the join of the enclosing `<tab-ring>` has, from 0 to 1. */
@@ -79,9 +81,9 @@ export class RingController implements ReactiveController {
     return typeof this.#joinState === 'number' ? this.#joinState : undefined;
   }
 
-  /** Whether the join of the enclosing `<tab-ring>` waits for the always-on peer. */
-  get isWaitingForAlwaysOn(): boolean {
-    return this.#joinState === 'waiting';
+  /** The `data-away` with which the join of the enclosing `<tab-ring>` waits. */
+  get dataAway(): TabringError | null {
+    return typeof this.#joinState === 'object' ? this.#joinState : null;
   }
 
   /** The host's own ring, which takes precedence over the enclosing one. */

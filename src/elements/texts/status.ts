@@ -4,6 +4,13 @@ export const SPREAD_TEXTS = {
   'missing.unnamedTab': 'Unnamed tab ({name})',
 } as const;
 
+/** Whom a new device waits for. */
+export const AWAY_TEXTS = {
+  'away.browsers': { one: 'One browser has the data.', other: '{count} browsers have the data.' },
+  'away.crowd': 'Many browsers have the data.',
+  'away.since': 'Last online: {time}.',
+} as const;
+
 /** The English texts of `<ring-status>`, and of the message of `<tab-ring>`. */
 export const STATUS_TEXTS = {
   'status.idle': 'Not connected',
@@ -18,6 +25,7 @@ export const STATUS_TEXTS = {
   'status.left': 'Disconnected',
   'status.leftAdvice': 'Reload the page to see the latest data.',
   'status.waiting': 'Waiting for the device that keeps the data…',
+  ...AWAY_TEXTS,
   'status.retry': 'Try again',
   'status.details': 'Details',
   'status.more': 'and {count} more',

@@ -122,7 +122,7 @@ describe('large values, which stay on disk', () => {
     await sim.drive(async () => {
       const onLineageConflict = (_: string, mine: unknown, theirs: unknown): string =>
         [String(mine), String(theirs)].sort().join();
-      const first = await sim.join({ ...JOIN, onLineageConflict });
+      const first = await sim.join({ ...JOIN, mayFound: 'always', onLineageConflict });
       sim.partition([[first.id], ['peer-0002' as PeerId]]);
       const second = await sim.join({ ...JOIN, mayFound: 'always', onLineageConflict });
       await Promise.all([first.put('key', large('a')), second.put('key', large('b'))]);

@@ -58,11 +58,13 @@ describe('a device', () => {
 
   it('in Lockdown Mode is not told that it lacks https', async () => {
     fakeNavigator({ locks: undefined });
-    const ring = await Tabring.join({ network: crypto.randomUUID() });
+    const network = crypto.randomUUID();
+    const member = await Tabring.join({ network, store: 'memory' });
+    const ring = await Tabring.join({ network });
     const message = await new Promise(resolve =>
       ring.on('memoryonly', event => resolve(event.message)),
     );
-    await ring.close();
+    await Promise.all([ring.close(), member.close()]);
     expect(message).to.include('Lockdown Mode').and.not.include('https');
   });
 

@@ -146,13 +146,16 @@ describe('the built elements', () => {
       assert.match(await alert.innerText(), /sandboxed frame.*allow-same-origin.*store: 'memory'/);
     }));
 
-  it('say that a page on plain http keeps its data in memory only', () =>
+  it('found nothing on plain http, unless the page asks to keep its data in memory', () =>
     withLab({ folder: DIST, pages: { '/status.html': STATUS } }, async lab => {
       // Not a name that browsers trust, as they do localhost.
       const browser = await lab.launch({
         args: ['--host-resolver-rules=MAP plain.test 127.0.0.1, MAP * ~NOTFOUND'],
       });
       const tab = await browser.openTab(lab.url.replace('127.0.0.1', 'plain.test') + 'status.html');
+      await tab.page.getByText(/cannot store data, because it was not loaded over https/).waitFor();
+
+      await tab.evaluate(() => document.querySelector('tab-ring')!.setAttribute('store', 'memory'));
       const caveat = tab.page.getByText(
         'not loaded over https, so this tab keeps data in memory only',
       );
