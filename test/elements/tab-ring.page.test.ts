@@ -12,7 +12,7 @@ import {
 import { TabringError } from '../../src/core/kernel/errors.ts';
 import { expectCode, tabringErrorOf } from '../support/errors.ts';
 import { sleep } from '../support/promises.ts';
-import { expectWarning } from '../support/warnings.ts';
+import { Stubs } from '../support/stubs.ts';
 import { FakeRing } from './fake-ring.ts';
 import { all, frames, one, Playground, textOf, until, update } from './helpers.ts';
 
@@ -400,7 +400,7 @@ describe('<tab-ring>', () => {
   for (const [name, text, message] of [
     ['timeout-ms', '5s', '"timeout-ms" must be a number, got "5s"'],
     ['replication-degree', '', '"replication-degree" must be a number, got ""'],
-    ['may-found', 'no', '"may-found" must be "true" or "false", got "no"'],
+    ['may-found', 'no', '"may-found" must be "true", "false" or "always", got "no"'],
     ['vault', 'yes', '"vault" must be "true" or "false", got "yes"'],
     ['vault', '', 'vault needs a secret'],
     ['ice-servers', '{}', '"ice-servers" must be a JSON array'],
@@ -452,12 +452,12 @@ describe('<tab-ring>', () => {
     await until(() => shown() === undefined, 'no bar');
   });
 
-  it('shows in <ring-status> that it waits for the always-on peer, before and after its join', async () => {
+  it('shows in <ring-status> for whom it waits, before and after its join', async () => {
     const open = joins.hold();
     const element = make();
     const status = element.appendChild(document.createElement('ring-status'));
     const shows = (text: string) =>
-      until(() => textOf(one(status, '[role=status]')).includes(text), text);
+      until(() => textOf(one(status, '[part=status]')).includes(text), text);
     page.add(element);
     await until(() => joins.asked.length === 1, 'asked');
     await shows('Connecting');
@@ -465,7 +465,12 @@ describe('<tab-ring>', () => {
       away: { keeperCount: 2, isCrowd: false, sinceMs: Date.UTC(2020, 5, 15) },
     });
     const whoAndWhen = /2 browsers have the data\. Last online: Jun 1\d, 2020/;
-    await expectWarning(/for developers/, async () => joins.asked[0]!.onObstacle!(away));
+    const stubs = new Stubs();
+    const warnings: unknown[] = [];
+    stubs.replace(console, 'warn', (text: unknown) => void warnings.push(text));
+    joins.asked[0]!.onObstacle!(away);
+    stubs.restore();
+    expect(warnings).to.deep.equal(['tabring: for developers']);
     await shows('Waiting for the device that keeps the data');
     expect(textOf(one(element, '[part=error]')))
       .to.match(whoAndWhen)

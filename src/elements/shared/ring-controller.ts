@@ -52,8 +52,7 @@ export class RingController implements ReactiveController {
       subscribe: true,
       callback: state => {
         this.#joinState = state;
-        if (state === 'joining' || state === 'idle' || typeof state === 'object')
-          this.#lastProvided = undefined;
+        if (state === 'joining' || state === 'idle') this.#lastProvided = undefined;
       },
     });
     host.addController(this);

@@ -124,7 +124,7 @@ class Monkey {
     const visitor = hasVisit
       ? this.#add(`new${++journal.counts.devices}`, launchChromium)
       : undefined;
-    // A device that finds no page online founds a network, so one browser stays for the visitor.
+    // A device that finds no page online waits, so one browser stays for the visitor.
     const staying = visitor && random.pick(regulars);
     await this.#setPaused(false);
     await visitor?.start();

@@ -160,8 +160,10 @@ describe('the tutorial', () => {
       await Promise.all([first.close(), second.close()]);
     });
 
-    write('index.html', replaced(html, /<tab-ring.*/g, withSignaling));
-    for (const config of [proxy, https]) {
+    for (const [index, config] of [proxy, https].entries()) {
+      // Each round has new browsers, which would wait for the data of the round before.
+      const element = replaced(withSignaling, /network="/g, `network="${index}-`);
+      write('index.html', replaced(html, /<tab-ring.*/g, element));
       write('vite.config.mjs', config);
       await withVite(async url => {
         const first = await openElsewhere(url);

@@ -101,7 +101,8 @@ describe('snapshots in real browsers', () => {
     async () => {
       const open = async (page: string, query = {}) =>
         openJoined(browser, address(page, query), await browser.newContext());
-      const current = await open(PAGE);
+      // The server still has the mark of the previous test's network.
+      const current = await open(PAGE, { afresh: '' });
       await put(current, 'large', LARGE);
       const file = await backUp(current);
       const old = await open(OLD);
