@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { sendJson } from './http.ts';
-import type { Marks } from './marks/marks.ts';
+import type { Marks } from './marks/contract.ts';
 import type { Vaults } from './vaults/vaults.ts';
 
 /** The name in Prometheus and the help text for each figure. A name that ends in `_total` is a counter. */

@@ -7,7 +7,7 @@ import { SerialQueue } from '../../src/runtime/serial-queue.ts';
 import { codeOf } from '../vaults/files.ts';
 import { HEADER, lineOf, parseMarks } from './format.ts';
 import { LogFile } from './log-file.ts';
-import type { Marks } from './marks.ts';
+import type { Marks } from './contract.ts';
 
 /** The file is compacted when it has twice as many lines as there are marks, and this many more. */
 const SPARE_LINE_COUNT = 1_000;

@@ -2,10 +2,11 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import * as v from 'valibot';
 import { messageOf } from '../../src/core/kernel/errors.ts';
-import { MemoryMarkStore, type MarkStore } from '../../src/runtime/rendezvous/mark-store.ts';
+import { MemoryMarkStore } from '../../src/runtime/rendezvous/mark-store.ts';
 import { networkName } from '../protocol.ts';
 import { codeOf, syncFolder } from '../vaults/files.ts';
 import type { Vaults } from '../vaults/vaults.ts';
+import type { Marks } from './contract.ts';
 import { FileMarks, type FileMarksOptions } from './file-marks.ts';
 import { PgMarks } from './pg-marks.ts';
 
@@ -21,19 +22,6 @@ export type MarksOptions = {
   /** The file that keeps the marks; null keeps them in memory. By default they are with the vaults, or else in memory. */
   readonly marksFile?: string | null | undefined;
 };
-
-/** A `MarkStore` as the server runs it. */
-export interface Marks extends MarkStore {
-  /** For the operator: `the database`, or the path of a file. Null if they are only in memory. */
-  readonly place: string | null;
-  readonly count: number;
-  /** The memory that they take in this process. */
-  readonly bytes: number;
-  /** Why they cannot be written; null if they can. */
-  fault(): Promise<string | null>;
-  /** Resolves when the writes under way have ended. */
-  close(): Promise<void>;
-}
 
 class MemoryMarks extends MemoryMarkStore implements Marks {
   readonly place = null;

@@ -8,7 +8,7 @@ import {
 import { SerialQueue } from '../../src/runtime/serial-queue.ts';
 import type { Database, Query } from '../vaults/postgres/database.ts';
 import { markOf, storedOf, type StoredMark } from './format.ts';
-import type { Marks } from './marks.ts';
+import type { Marks } from './contract.ts';
 
 /** It does not raise the version of the tables, so a server of 0.9.0 still starts on this database. */
 const CREATE = `create table tabring_marks (
