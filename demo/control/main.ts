@@ -87,7 +87,6 @@ function start(): void {
   const peer = joinPage('control', {
     placement: 'spread',
     replicationDegree: 4,
-    mayContinue: false,
   });
   peer.ringRole = 'member';
   peer.addEventListener('ringready', ({ ring }) => {

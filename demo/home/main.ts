@@ -15,7 +15,12 @@ import { answerSummaries, showTogether } from './together.ts';
 const LIST_KEY = 'demo/keys';
 const FIRST_KEY = 'greeting';
 /** The tour draws the replicas of a key on four peers. */
-const OPTIONS = { placement: 'spread', replicationDegree: 4, onMerge: mergeLists } as const;
+const OPTIONS = {
+  placement: 'spread',
+  replicationDegree: 4,
+  mayContinue: true,
+  onMerge: mergeLists,
+} as const;
 
 const element = joinPage('demo', OPTIONS);
 const picture = new Picture('ring');

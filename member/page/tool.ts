@@ -4,11 +4,11 @@ import {
   type Joined,
   type MemberHost,
 } from '../../src/api/lifecycle/member-host.ts';
-import { Tabring, type PeerId } from '../../src/index.ts';
+import { Tabring, TabringError, type PeerId } from '../../src/index.ts';
 import { openFiles } from '../../src/services/files/index.ts';
 import { restore, restoreFiles, SnapshotError } from '../../src/snapshots/index.ts';
 import { healthOf } from './health.ts';
-import { CONTINUE_HANDLER, REPORT_NAME, type Report } from './report.ts';
+import { CONTINUE_FAILURE_HANDLER, CONTINUE_HANDLER, REPORT_NAME, type Report } from './report.ts';
 import { backupTool, required, serveTool } from './serve-tool.ts';
 import { SNAPSHOT_PATH, type Tool } from './tool-contract.ts';
 
@@ -20,6 +20,11 @@ const NEWS_MS = 5_000;
 /** The disk of a restore has this much more space than its files need. */
 const SPARE_BYTES = 1e9;
 
+const NOBODY_ONLINE = 'no browser that keeps its data is online';
+
+/** A peer that is restarting answers no request. */
+const ASK_MS = 2_000;
+
 let joined: Joined | null = null;
 let joinedMs = 0;
 
@@ -28,12 +33,29 @@ const host: MemberHost = async (options, join) => {
   return joined.ring;
 };
 
+/** An open network has no such option: an undefined one is refused. */
+function secretOption(secret: string | Uint8Array | undefined): { secret?: string | Uint8Array } {
+  return secret === undefined ? {} : { secret };
+}
+
 const tool: Tool = {
   ...backupTool(() => required(joined).ring),
 
   async join({ secret: given, ...connection }) {
     const secret = typeof given === 'object' ? Uint8Array.from(given) : given;
-    await Tabring.join({ ...connection, secret, role: 'guest', label: 'tabring-member' });
+    await new Promise((resolve, reject) => {
+      const onObstacle = (error: TabringError): void => {
+        // The command ends the browser, and with it the join.
+        if (error.code === 'data-away') reject(new TabringError(error.code, NOBODY_ONLINE));
+      };
+      const options = {
+        ...connection,
+        ...secretOption(secret),
+        label: 'tabring-member',
+        onObstacle,
+      };
+      Tabring.join({ ...options, role: 'guest' }).then(resolve, reject);
+    });
     joinedMs = performance.now();
   },
 
@@ -49,12 +71,24 @@ const tool: Tool = {
     await required(joined).ring.request(peer as PeerId, lineage, { handler: CONTINUE_HANDLER });
   },
 
+  async continueFailure(peers, lineage) {
+    const { ring } = required(joined);
+    const options = { handler: CONTINUE_FAILURE_HANDLER, timeoutMs: ASK_MS };
+    // A peer that does not answer may be at work. One of 0.9.0 has no such handler.
+    const answers = await Promise.allSettled(
+      peers.map(peer => ring.request(peer as PeerId, lineage, options)),
+    );
+    const values = answers.map(answer => answer.status === 'fulfilled' && answer.value);
+    return values.find(value => typeof value === 'string') ?? null;
+  },
+
   async resolve(peers) {
     const reports = required(joined).ring.partition(ROLLBACKS);
     await Promise.all(peers.map(peer => reports.delete(peer)));
   },
 
-  async restore(request) {
+  async restore({ secret, ...others }) {
+    const request = { ...others, ...secretOption(secret) };
     const { lineage, snapshot } = await restore(snapshotBytes, request).catch((error: unknown) => {
       if (!(error instanceof SnapshotError && error.code === 'same-network')) throw error;
       const text = `The snapshot is of this network. Restore it under another name or secret, or pass --replace to discard all writes since the backup.`;
@@ -62,8 +96,12 @@ const tool: Tool = {
     });
     if (snapshot.fileCount === 0) return lineage;
     // Without a signaling server the peer meets no other one. It does not leave, so that its store stays.
-    const { network, secret } = request;
-    const ring = await Tabring.join({ network, secret, role: 'always-on', mayFound: false });
+    const ring = await Tabring.join({
+      network: request.network,
+      ...secretOption(secret),
+      role: 'always-on',
+      mayFound: false,
+    });
     const files = await openFiles(ring, { space: 2 * snapshot.bytes + SPARE_BYTES });
     await restoreFiles(files, snapshotBytes);
     await files.close();

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { PropertyValues } from 'lit';
 import { ProblemEvent, StatusChangeEvent } from '../../src/api/events.ts';
 import type { JoinOptions } from '../../src/api/options.ts';
-import type { Tabring } from '../../src/api/tabring.ts';
+import { Tabring } from '../../src/api/tabring.ts';
 import {
   RingView,
   TabRing,
@@ -12,6 +12,7 @@ import {
 import { TabringError } from '../../src/core/kernel/errors.ts';
 import { expectCode, tabringErrorOf } from '../support/errors.ts';
 import { sleep } from '../support/promises.ts';
+import { Stubs } from '../support/stubs.ts';
 import { FakeRing } from './fake-ring.ts';
 import { all, frames, one, Playground, textOf, until, update } from './helpers.ts';
 
@@ -399,7 +400,7 @@ describe('<tab-ring>', () => {
   for (const [name, text, message] of [
     ['timeout-ms', '5s', '"timeout-ms" must be a number, got "5s"'],
     ['replication-degree', '', '"replication-degree" must be a number, got ""'],
-    ['may-found', 'no', '"may-found" must be "true" or "false", got "no"'],
+    ['may-found', 'no', '"may-found" must be "true", "false" or "always", got "no"'],
     ['vault', 'yes', '"vault" must be "true" or "false", got "yes"'],
     ['vault', '', 'vault needs a secret'],
     ['ice-servers', '{}', '"ice-servers" must be a JSON array'],
@@ -451,25 +452,49 @@ describe('<tab-ring>', () => {
     await until(() => shown() === undefined, 'no bar');
   });
 
-  it('shows in <ring-status> that it waits for the always-on peer, before and after its join', async () => {
+  it('shows in <ring-status> for whom it waits, before and after its join', async () => {
     const open = joins.hold();
     const element = make();
     const status = element.appendChild(document.createElement('ring-status'));
     const shows = (text: string) =>
-      until(() => textOf(one(status, '[role=status]')).includes(text), text);
+      until(() => textOf(one(status, '[part=status]')).includes(text), text);
     page.add(element);
     await until(() => joins.asked.length === 1, 'asked');
     await shows('Connecting');
-    const away = new TabringError('always-on-away', 'away');
+    const away = new TabringError('data-away', 'for developers', {
+      away: { keeperCount: 2, isCrowd: false, sinceMs: Date.UTC(2020, 5, 15) },
+    });
+    const whoAndWhen = /2 browsers have the data\. Last online: Jun 1\d, 2020/;
+    const stubs = new Stubs();
+    const warnings: unknown[] = [];
+    stubs.replace(console, 'warn', (text: unknown) => void warnings.push(text));
     joins.asked[0]!.onObstacle!(away);
+    stubs.restore();
+    expect(warnings).to.deep.equal(['tabring: for developers']);
     await shows('Waiting for the device that keeps the data');
+    expect(textOf(one(element, '[part=error]')))
+      .to.match(whoAndWhen)
+      .and.not.include('developers');
+    expect(textOf(one(status, '[part=waiting]'))).to.match(whoAndWhen);
     open();
     const ring = await element.ready;
     await shows('Connected');
     ring.dispatchEvent(new ProblemEvent(away));
     await shows('Waiting for the device that keeps the data');
+    expect(textOf(one(status, '[part=waiting]'))).to.match(whoAndWhen);
     ring.dispatchEvent(new StatusChangeEvent(ring.status));
     await shows('Connected');
+  });
+
+  it('does not open the open network for a secret that is undefined', async () => {
+    const element = page.add(
+      Object.assign(make(), {
+        joinRing: (options: JoinOptions) => Tabring.join(options),
+        secret: undefined,
+      }),
+    );
+    await until(() => all(element, '[role=alert]').length === 1, 'the error is shown');
+    expect(textOf(one(element, '[role=alert]'))).to.include('secret is undefined');
   });
 
   it('lets nobody hear of a rejection who did not ask', async () => {
