@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { codeOf, inHome, WITHOUT_VAULT } from '../runtime/vault/home.ts';
+import { errorOf } from '../support/errors.ts';
 
 describe('a tab without the option mayContinue', () => {
   it(
@@ -13,6 +14,7 @@ describe('a tab without the option mayContinue', () => {
       sim.crash(ann);
       await sim.sleep(20_000);
       expect(bob.missing).to.include({ reason: 'majority', canContinue: false });
+      expect((await errorOf(bob.get('k'))).message).to.include('join with mayContinue: true');
       for (const forGood of [false, true]) {
         expect(await codeOf(bob.continueWithout({ forGood }))).to.equal('invalid-argument');
       }
