@@ -203,6 +203,39 @@ describe('the last release and today’s', () => {
     await shareRing(server.url, [TODAY, RELEASED]);
   });
 
+  it('wait as new devices at today’s server, until a tab of that release returns with the data', async () => {
+    const network = { network: 'seats', signaling: lab.signaling.url, secret: SECRET };
+    const context = await browser.newContext();
+    const ann = await browser.openTab(RELEASED, context);
+    await ann.evaluate(join, network);
+    await put(ann, 'seat 7', 'Ann');
+    await ann.close();
+
+    const [bob, cy] = [await load(RELEASED), await load(TODAY)];
+    const obstacles = [bob, cy].map(tab =>
+      tab.evaluate(
+        options =>
+          new Promise(resolve => {
+            const joining = window.Tabring.join({
+              ...options,
+              onObstacle: ({ code }) => resolve(code),
+            });
+            void joining.then(ring => resolve((window.ring = ring).status));
+          }),
+        network,
+      ),
+    );
+    assert.deepEqual(await Promise.all(obstacles), ['always-on-away', 'data-away']);
+
+    const back = await browser.openTab(RELEASED, context);
+    await back.evaluate(join, network);
+    for (const tab of [bob, cy]) {
+      await tab.waitFor(() => window.ring !== undefined);
+      assert.equal(await get(tab, 'seat 7'), 'Ann');
+    }
+    await Promise.all([back, bob, cy].map(tab => tab.close()));
+  });
+
   /** The founder runs the vault, and the joiner takes over. Then a new device of the founder's release is alone. */
   async function shareVault(signaling: string, paths: readonly [string, string]): Promise<void> {
     const open = async (path: string): Promise<Tab> => {
