@@ -8,7 +8,10 @@ describe('the former peer of a page that has continued (simulated)', function ()
     const sim = new Simulation({ seed: 1, slotCount: 16 });
     // In spread placement, a peer keeps its cells until it leaves.
     const join = (browser: string) =>
-      sim.join({ network: 'test', placement: 'spread', mayContinue: true }, { browser });
+      sim.join(
+        { network: 'test', placement: 'spread', mayContinue: true, mayFound: 'always' },
+        { browser },
+      );
     const stuck = new Map<SimulatedPeer, number>();
     await sim.drive(async () => {
       const [ann, bob] = [await join('ann'), await join('bob')];

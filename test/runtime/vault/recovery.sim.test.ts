@@ -228,7 +228,7 @@ describe('an intact vault', () => {
       const ann = await home.open({ vault: false });
       await ann.put('old', 1);
       await home.night(ann);
-      const bob = await home.open();
+      const bob = await home.open({ mayFound: 'always' });
       await bob.put('new', 2);
       await home.night(bob);
       const again = await home.open({}, ann);

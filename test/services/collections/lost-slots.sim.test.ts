@@ -102,7 +102,10 @@ describe('a collection whose network continues for good without some slots', () 
   });
 
   it('takes in lost rows that an earlier merge had brought, but no rescued row that was deleted since', () => {
-    const world = new World({ slotCount: 16, join: { ...CONTINUING, placement: 'spread' } });
+    const world = new World({
+      slotCount: 16,
+      join: { ...CONTINUING, mayFound: 'always', placement: 'spread' },
+    });
     const { sim } = world;
     const ids = IDS.slice(0, 10);
     const test = async (): Promise<void> => {

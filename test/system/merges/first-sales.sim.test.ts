@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { KeyMerge, Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
-import { codeOf, inHome } from '../../runtime/vault/home.ts';
+import { codeOf, inContinuingHome } from '../../runtime/vault/home.ts';
 import { long } from '../../support/scale.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
 import { FORKING } from '../../support/world.ts';
@@ -209,7 +209,7 @@ describe('equal numbers after a continuation for good beside an intact vault (si
 
   it(
     'are added or listed if both sides have inserted them',
-    inHome(async home => {
+    inContinuingHome(async home => {
       const { sim } = home;
       const first = await home.open();
       await talliesOf(first).ready();

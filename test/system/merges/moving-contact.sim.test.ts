@@ -3,7 +3,7 @@ import { lineageOf } from '../../../src/core/replication/lineage/lineage-tag.ts'
 import { encodeMessage } from '../../../src/core/peer/protocol.ts';
 import type { Tabring } from '../../../src/index.ts';
 import type { PeerMessage, SimulatedPeer } from '../../../src/simulation/index.ts';
-import { CONTINUING, World } from '../../support/world.ts';
+import { FORKING, World } from '../../support/world.ts';
 
 /*
  * A receipt names the network that a batch was meant for. If the batch is applied in another one, a later delivery to
@@ -20,7 +20,7 @@ function duringDelivery(test: (story: Story) => Promise<void>): Promise<void> {
   const batches: Exchange[] = [];
   let held: { contact: SimulatedPeer; sender: SimulatedPeer; answer: PeerMessage } | undefined;
   const world: World = new World({
-    join: CONTINUING,
+    join: FORKING,
     tamper(contact, to, message) {
       if (message.type === 'lineage.exchange') batches.push(message);
       const isAwaited =

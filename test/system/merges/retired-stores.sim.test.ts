@@ -20,7 +20,12 @@ function reunite(older: 'dia' | null): Promise<number> {
     return ring;
   };
   const join = (label: string) =>
-    arrive(sim.join({ network: 'test', label, mayContinue: true }, { browser: label }));
+    arrive(
+      sim.join(
+        { network: 'test', label, mayContinue: true, mayFound: 'always' },
+        { browser: label },
+      ),
+    );
   const story = async (): Promise<number> => {
     let [ann, bob, dia] = [await join('ann'), await join('bob'), await join('dia')];
     for (const ring of [bob, dia]) {
@@ -67,7 +72,7 @@ describe('a continuation for good beside an intact vault (simulated)', function 
 
   it('retires no store that has handed all its replicas to the vault', () => {
     const stores = new RetiredStores(null);
-    const home = new Home({ coreOf: stores.coreOf });
+    const home = new Home({ coreOf: stores.coreOf, mayContinue: true });
     const { sim } = home;
     stores.watch(sim);
     const story = async (): Promise<void> => {
