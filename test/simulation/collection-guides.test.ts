@@ -44,7 +44,8 @@ class Reader {
 
   async run(code: string): Promise<void> {
     const printed: string[] = [];
-    const console = { log: (...parts: unknown[]) => printed.push(parts.map(String).join(' ')) };
+    const log = (...parts: unknown[]) => printed.push(parts.map(String).join(' '));
+    const console = { log, warn: () => {} };
     const scope = { ...this.#scope, console };
     const names = code.match(/(?<=^const [[{]?)[\w, ]+/gm) ?? [];
     const example = new AsyncFunction(
@@ -99,9 +100,19 @@ describe(`the examples of ${OFFLINE}`, () => {
       await ann.disconnect();
       await ann.run('await pay([7, 8]);\nconst [seen] = await receipts.where({}).all();');
       await ann.follow('seenName');
+      outbox(ann.ring).listen(() => {}); // The page shows its rejected edits.
       await collection(bob.ring, 'seats').update(7, { name: 'Bob' });
       assert.deepEqual(await ann.reconnect(), ['the booking has changed']);
       await ann.run('console.log((await receipts.get(seen.id)).seat === seen.seat); // true');
+    }));
+
+  it('reject and retry a write that would replace another', () =>
+    story(OFFLINE, async (ann, bob) => {
+      await ann.disconnect();
+      await ann.follow("'Annie'");
+      await collection(bob.ring, 'seats').update(7, { name: 'Bob' });
+      await ann.reconnect();
+      await ann.follow('conflicts[0]');
     }));
 
   it('reject and retry a dependent edit', () =>
@@ -113,7 +124,7 @@ describe(`the examples of ${OFFLINE}`, () => {
       await ann.reconnect();
       await ann.follow('dependsOn');
       await seats.delete(8);
-      await ann.follow('retry');
+      await ann.follow('retry(insert.id)');
     }));
 
   it('keep the sales of two people who create the same day', () =>

@@ -5,7 +5,7 @@ import { guarded } from '../../kit/listeners.ts';
 import { isRetired } from '../../kit/restores.ts';
 import { sleep } from '../../kit/waiting.ts';
 import { CollectionError, live, outbox, type LiveState } from '../../services/collections/index.ts';
-import { originOf, remoteOf } from '../../services/collections/remote/text-side.ts';
+import { listenToOutbox, originOf, remoteOf } from '../../services/collections/remote/text-side.ts';
 import type { EndReason } from './ending.ts';
 import { saveInitial } from './initial.ts';
 import { StoredDocument, type StoredUpdate } from './rows.ts';
@@ -81,7 +81,7 @@ export class Follower {
     const isWaiting = (): unknown => this.#initial && reading.state.value;
     const stops = [
       reading.listen(take),
-      outbox(store).listen(() => {
+      listenToOutbox(store, () => {
         if (isWaiting()) take();
       }),
     ];

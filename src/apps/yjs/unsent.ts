@@ -1,6 +1,6 @@
 import { groupBy } from '../../kit/lists.ts';
 import { outbox, type PendingAction } from '../../services/collections/index.ts';
-import { revise } from '../../services/collections/remote/text-side.ts';
+import { listenToOutbox, revise } from '../../services/collections/remote/text-side.ts';
 import type { Inserts, Revision } from '../../services/collections/remote/text-side.ts';
 import { initialIdOf } from './initial.ts';
 import {
@@ -47,7 +47,7 @@ export function mergeUnsent(space: Space): () => void {
         look();
       });
   };
-  return box.listen(look);
+  return listenToOutbox(store, look);
 }
 
 function mergeRuns(space: Space, { pending }: Inserts<DocumentRow>, revision: Revision): void {

@@ -39,6 +39,8 @@ export const OUTBOX_TEXTS = {
   'outbox.discard': 'Discard the change',
   'outbox.rejected': 'Not saved:',
   'outbox.retry': 'Try again',
+  /** In place of `outbox.retry`, for an edit that would replace another person's change. */
+  'outbox.replace': 'Apply my change anyway',
   'outbox.dismiss': 'Dismiss',
   'outbox.full': 'The disk is full. Changes cannot be saved or sent until there is room.',
   /** `message` is English. There is also `{code}`. */
@@ -48,6 +50,12 @@ export const OUTBOX_TEXTS = {
   'rejected.not-found': 'What it changes or refers to does not exist any more.',
   'rejected.overlap': 'It overlaps another entry.',
   'rejected.referenced': 'Other entries still refer to it.',
+  'rejected.changed': 'Somebody else has changed it in the meantime.',
+  'rejected.unseen': 'It would remove or replace changes that you have not seen.',
+  'rejected.values': '{field}: yours is “{mine}”, theirs is “{theirs}”.',
+  'rejected.theirValue': '{field} is now “{theirs}”.',
+  /** Stands for a missing or empty value in the two texts above. */
+  'rejected.empty': '(empty)',
   'rejected.dependent': 'It depends on an earlier change that was not saved.',
   'rejected.replaced': 'What it changes was deleted or replaced in the meantime.',
   'rejected.cancelled': 'It was cancelled.',

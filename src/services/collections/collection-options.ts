@@ -79,6 +79,11 @@ export interface CollectionOptions<Schema extends StandardSchema> extends Backgr
    */
   readonly offline?: boolean;
   /**
+   * Lets an offline `update`, `put` or `delete` replace changes that its author has not seen, as suits a row that only says
+   * where a person was last. Default false: the outbox rejects such a write with `changed`.
+   */
+  readonly lastWriteWins?: boolean;
+  /**
    * Decides a row when two lineages merge, and both have changed the same field or inserted the row. `theirs` is the
    * row of the lineage that stays, and `base` the one from which `mine` was changed, if there was one and it is known.
    * Return the whole row to store. By default the other fields are combined, and `conflicts` lists the rest. If the base
@@ -115,6 +120,7 @@ export interface UntypedOptions extends Versioning, BackgroundOptions {
   readonly files?: readonly string[];
   readonly search?: readonly string[];
   readonly offline?: boolean;
+  readonly lastWriteWins?: boolean;
   readonly onMerge?: ((rows: never) => unknown) | undefined;
   readonly onConflict?: ((mine: never, theirs: never) => unknown) | undefined;
 }
@@ -146,7 +152,15 @@ export function checkOptions(options: UntypedOptions): void {
   if (!isRecord(options)) {
     throw checks.refusal('options', 'an object such as { row: validator }', options);
   }
-  const { row, search = [], files = [], onMerge, onConflict, offline } = options as UntypedOptions;
+  const {
+    row,
+    search = [],
+    files = [],
+    onMerge,
+    onConflict,
+    offline,
+    lastWriteWins,
+  } = options as UntypedOptions;
   // A validator in the wrong place would silently leave the rows unchecked.
   const isValidator = (value: unknown): boolean => '~standard' in Object(value);
   if (row === undefined && [options, ...Object.values(options)].some(isValidator)) {
@@ -159,7 +173,7 @@ export function checkOptions(options: UntypedOptions): void {
     throw checks.refusal('files', "an array of fields such as ['photo']", files);
   }
   checks.optional('function', { onMerge, onConflict });
-  checks.optional('boolean', { offline });
+  checks.optional('boolean', { offline, lastWriteWins });
 }
 
 export function declarations(indexes: unknown, isUnique: boolean): IndexDeclaration[] {

@@ -196,6 +196,8 @@ describe('a Yjs provider', () => {
       await outbox(ring).flush();
       await writers.sim.sleep(SETTLE_MS);
       expect(outbox(ring).state.rejected.map(({ error }) => error.code)).to.eql(['not-found']);
+      // A provider's own use of the outbox does not count as observing it.
+      expect(writers.errors.splice(0)).to.have.nested.property('[0].code', 'not-found');
       expect([deletedCount, bob.synced]).to.deep.equal([1, false]);
       expect((await writers.rows(home)).map(row => row.bytes.length)).to.deep.equal([0]);
       expect(await codeOf(writers.open(home).ready())).to.equal('not-found');
@@ -360,6 +362,7 @@ describe("a client's Yjs provider", () => {
       expect(outbox(client).state.rejected.map(({ error }) => error.code)).to.deep.equal([
         'denied',
       ]);
+      expect(writers.errors.splice(0)).to.have.nested.property('[0].code', 'denied');
       await gateway.people.setLevel(client.user.id!, 'writer');
       append(ann, ', then allowed');
       await writers.sim.sleep(SETTLE_MS);

@@ -28,6 +28,7 @@ class Page {
   constructor(home: Home, ring: Tabring) {
     [this.#home, this.ring] = [home, ring];
     void this.notes;
+    this.box.listen(() => {}); // The page shows its rejected text.
   }
 
   static async open(home: Home, tab?: Parameters<Home['open']>[1]): Promise<Page> {

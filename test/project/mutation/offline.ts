@@ -8,6 +8,8 @@ export const offlineArea: Area = {
     'test/services/collections/offline/own-writes.test.ts',
     'test/services/collections/offline/storm.test.ts',
     'test/services/collections/offline/dependencies.test.ts',
+    'test/services/collections/offline/unseen-changes.test.ts',
+    'test/services/collections/offline/reports.test.ts',
   ],
   mutants: mutantsOf({
     'src/services/collections/ring/row-cache.ts': {
@@ -20,6 +22,37 @@ export const offlineArea: Area = {
         source: `if (!changes.every(isPlain)) part.isStale = true;`,
         replacement: ``,
         why: 'A change that an observation has missed never reaches the copy.',
+      },
+    },
+    'src/services/collections/local/offline/outbox/unseen-changes.ts': {
+      'write-replaces-unseen-value': {
+        source: `if (await hasUnseenValue(`,
+        replacement: `if (false && await hasUnseenValue(`,
+        why: "An edit from the train replaces another person's newer one.",
+      },
+      'cascade-takes-unseen-row': {
+        source: `for (const child of log.cascaded) {`,
+        replacement: `for (const child of log.cascaded.slice(0, 0)) {`,
+        why: "An offline deletion takes another person's new comment with it.",
+      },
+      'own-value-is-conflict': {
+        source: `if (before === null || before === shown) return true;`,
+        replacement: ``,
+        why: "An edit is rejected for what its own browser's earlier edit has stored.",
+      },
+    },
+    'src/services/collections/local/offline/outbox/joined-edits.ts': {
+      'later-edit-passes-rejection': {
+        source: `if (!expected || name === 'delete') return undefined;`,
+        replacement: `if (!expected || name !== '') return undefined;`,
+        why: "A slider that passes another person's value replaces it.",
+      },
+    },
+    'src/services/collections/local/offline/outbox/rejection-reports.ts': {
+      'earlier-rejection-is-untold': {
+        source: `if (others.length === 0) return;`,
+        replacement: `if (others.length >= 0) return;`,
+        why: 'Nobody hears that an edit of an earlier visit was rejected.',
       },
     },
     'src/services/collections/local/offline/disk/disk.ts': {

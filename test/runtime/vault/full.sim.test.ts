@@ -132,6 +132,7 @@ describe('a full vault', () => {
       await home.night(await fill(home));
       const bob = await home.open();
       const { costs } = openPage(bob, { offline: true });
+      outbox(bob).listen(() => {}); // The page shows its rejected edits.
       await costs.localRows();
       const photo = await addPhoto(bob, noise(2, 100_000));
       await costs.update('cost 0', { photo });

@@ -141,6 +141,7 @@ describe('a vault', () => {
       home.sim.vault.log.dataBytesMax = 100_000;
       const ann = await home.open();
       const notes = collection(ann, 'notes', { offline: true });
+      outbox(ann).listen(() => {}); // The page shows its rejected edits.
       const decided = async (edit: Promise<unknown>) => {
         await edit;
         await home.sim.sleep(3_000);

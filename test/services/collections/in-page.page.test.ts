@@ -218,6 +218,8 @@ describe('the outbox in a page', () => {
       },
     });
     await tasks.localRows();
+    const element = Object.assign(document.createElement('ring-outbox'), { ring });
+    document.body.append(element);
     // While this page holds the lock, the outbox sends nothing.
     await navigator.locks.request(`${ring.storagePrefix}offline`, async () => {
       await add().saved;
@@ -225,8 +227,6 @@ describe('the outbox in a page', () => {
       isAllowed = false;
     });
     await outbox(ring).flush();
-    const element = Object.assign(document.createElement('ring-outbox'), { ring });
-    document.body.append(element);
     await element.updateComplete;
     const buttons = [...element.shadowRoot!.querySelectorAll('button')];
     expect(buttons.map(({ textContent }) => textContent).join()).to.equal(
@@ -239,6 +239,35 @@ describe('the outbox in a page', () => {
     isAllowed = true;
     buttons[0]!.click();
     await until(async () => (await tasks.get('a'))?.title === 'edited');
+    await outbox(ring).flush();
+    expect(outbox(ring).state.rejected).to.deep.equal([]);
+    element.remove();
+    await ring.leave();
+  });
+
+  it('shows both values of a conflict as text, and applies the edit anyway', async () => {
+    const ring = await Tabring.join({ network: `outbox-${crypto.randomUUID()}` });
+    const tasks = collection(ring, 'tasks', { row: TASK, offline: true });
+    await tasks.insertAll([task('a')]);
+    await tasks.localRows();
+    const element = Object.assign(document.createElement('ring-outbox'), { ring });
+    document.body.append(element);
+    await navigator.locks.request(`${ring.storagePrefix}offline`, async () => {
+      for (const title of ['<b>mi', '<b>mine']) await tasks.update('a', { title });
+      // It has no outbox, as if it were in another browser.
+      await collection(ring, 'tasks', { row: TASK }).update('a', { title: 'theirs' });
+    });
+    await outbox(ring).flush();
+    await element.updateComplete;
+
+    const conflicts = [...element.shadowRoot!.querySelectorAll('[part=conflict]')];
+    expect(conflicts.map(({ textContent }) => textContent)).to.deep.equal([
+      'title: yours is “<b>mine”, theirs is “theirs”.',
+    ]);
+    const button = element.shadowRoot!.querySelector('button')!;
+    expect(button.textContent).to.equal('Apply my change anyway');
+    button.click();
+    await until(async () => (await tasks.get('a'))?.title === '<b>mine');
     await outbox(ring).flush();
     expect(outbox(ring).state.rejected).to.deep.equal([]);
     element.remove();

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import * as Y from 'yjs';
 import { Deferred } from '../../../src/kit/waiting.ts';
 import type { ViewAnswer } from '../../../src/runtime/vault/view-protocol.ts';
-import { collection } from '../../../src/services/collections/index.ts';
+import { collection, outbox } from '../../../src/services/collections/index.ts';
 import { openFiles } from '../../../src/services/files/index.ts';
 import { SealedFile } from '../../../src/services/files/vault/sealed-file.ts';
 import { publish } from '../../../src/services/views/index.ts';
@@ -115,7 +115,9 @@ describe('a view is one committed state', () => {
       home.sim.vault.cutOff.clear();
       const bob = openClub(await home.open());
       await bob.games.insert({ id: 'b', title: 'Committed' });
-      openClub(await home.open({}, ann.ring), { offline: true });
+      const again = await home.open({}, ann.ring);
+      openClub(again, { offline: true });
+      outbox(again).listen(() => {}); // The page shows its rejected edits.
 
       await expectTitles(home, await read(home, ann.secret), ['Away', 'Committed']);
       expect(await textOf(home, ann.secret, puts)).not.to.include('Pending');

@@ -1,6 +1,6 @@
 import type { Value } from '../../../index.ts';
 import { imported } from '../../../kit/errors.ts';
-import { withSignals, withTimeout } from '../../../kit/waiting.ts';
+import { onAbort, withSignals, withTimeout } from '../../../kit/waiting.ts';
 import { beginWrite, trackWrite } from '../../../kit/writes.ts';
 import type { StoreCallOptions } from '../../collections/index.ts';
 import {
@@ -174,6 +174,9 @@ export class RemoteCollection implements Backend {
     ticket.saved.catch(() => {}); // `committed` rejects, too.
     const id = await ticket.id;
     results.set(id, undefined);
+    // A caller that has given up does not hear of a rejection, so the outbox then reports it.
+    const endHandling = await withEngine(context.store, engine => engine.handle(id));
+    const stopWatching = onAbort(signal, endHandling);
     try {
       await ticket.committed;
       return results.get(id);
@@ -186,6 +189,8 @@ export class RemoteCollection implements Backend {
       throw error;
     } finally {
       results.delete(id);
+      stopWatching();
+      endHandling();
     }
   }
 

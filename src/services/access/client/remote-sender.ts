@@ -55,22 +55,32 @@ export class RemoteSender {
   }
 
   async send(
-    { browser, lineage, doubted, settled = 0, actions: all, failure: given }: Batch<Outgoing>,
+    {
+      browser,
+      lineage,
+      doubted,
+      settled = 0,
+      seenUpTo,
+      actions: all,
+      failure: given,
+    }: Batch<Outgoing>,
     signal: AbortSignal,
     beforeSending: (actions: readonly SavedAction[]) => Promise<void>,
   ): Promise<number> {
     await this.#connection.reach();
     const [first] = all as readonly [SavedAction];
+    const { expected: _, ...unchecked } = first;
     const sendable = given ? [] : toWire(all, action => !this.results.has(idOf(action)));
     const failure = given ?? (sendable.length === 0 ? unsendable(wireOf(first)) : null);
     const actions = failure
-      ? [wireOf({ ...first, args: null, input: null, ignored: [], seen: [], run: NO_RUN })]
+      ? [wireOf({ ...unchecked, args: null, input: null, ignored: [], seen: [], run: NO_RUN })]
       : sendable;
     await beforeSending(all.slice(0, actions.length));
     const call = {
       browser,
       doubted,
       settled,
+      ...(seenUpTo !== undefined && { seenUpTo }),
       actions,
       failure,
       lineage: ringLineage(lineage),
@@ -172,8 +182,15 @@ function wireOf(action: Outgoing): WireAction {
     kind: kind === 'row' ? 'row' : 'named',
     args: pack('input' in action ? action.input : action.args),
     seen: seen.map(({ by: _by, ...row }) => row),
+    ...(action.expected && { expected: withoutRow(action.expected) }),
     ...(action.run && { run: action.run }),
   };
+}
+
+/** Only this browser upgrades the row that the author saw. */
+function withoutRow(expected: Required<Outgoing>['expected']): Required<WireAction>['expected'] {
+  const { row: _, ...hashes } = expected;
+  return hashes;
 }
 
 function fitsFrame(names: readonly string[]): boolean {

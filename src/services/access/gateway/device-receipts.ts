@@ -42,7 +42,7 @@ export class DeviceReceipts {
 
   async read(ring: Tabring): Promise<StorePage['entries']> {
     const { entries } = await ring.partition(this.name).range(ALL);
-    return entries.length > 0 ? entries : this.recall(ring);
+    return entries.length > 0 ? forClient(entries) : this.recall(ring);
   }
 
   /** What stands for the receipts of an outbox that has none. */
@@ -100,6 +100,14 @@ export class DeviceReceipts {
   #nameOf(browser: string): string {
     return receiptsName(`${this.#device}/${browser}`);
   }
+}
+
+/** Receipts without the hashes of stored values. An action may have written rows that its caller must not read. */
+export function forClient(receipts: StorePage['entries']): StorePage['entries'] {
+  return receipts.map(([lineage, receipt]) => {
+    const { own: _, ...verdicts } = receipt as Receipt;
+    return [lineage, verdicts];
+  });
 }
 
 function highest(marks: readonly Mark[]): Mark {

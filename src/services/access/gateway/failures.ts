@@ -16,6 +16,7 @@ const TEXTS = new Map<unknown, string>([
     'depends-on-rejected',
     'the row is not the one that this edit was made for: that row is gone, or was never created',
   ],
+  ['changed', 'this edit would replace a change that its author has not seen'],
   ['duplicate', 'another row has the same key, or the same value in a unique index'],
   ['invalid-argument', 'the gateway has refused an argument, a condition or a cursor'],
   ['invalid-row', "the gateway's validator has refused the row"],

@@ -30,7 +30,7 @@ import type { CallOf, Decision, WireAction } from '../protocol/frames.ts';
 import { guardAttachments } from './attachments/on-demand.ts';
 import { checkedWork } from './checked-work.ts';
 import { isPerson, type User } from '../protocol/levels.ts';
-import { DeviceReceipts } from './device-receipts.ts';
+import { DeviceReceipts, forClient } from './device-receipts.ts';
 import { denied, isRefusedFile, isStoreFull, publicFailure, UnknownField } from './failures.ts';
 import { mayPass, mayWrite, ruleUser, type ServedAction } from './rules.ts';
 import type { Caller, Services } from './services.ts';
@@ -117,6 +117,7 @@ export class BatchWriter {
         throw new AccessError('unreachable', 'the batch was sent for another user');
       },
       run: (tx, action, writer, keep) => this.#run(tx, action, writer, keep),
+      isVisible: ({ user }, collection, row) => this.#services.rules.mayRead(collection, user, row),
       failureOf: error => {
         const isOutdated = needsNewPage(error) || error instanceof UnknownField;
         // Only the first action of a batch is ever rejected.
@@ -133,7 +134,7 @@ export class BatchWriter {
       },
     });
     stalled.delete(this.#caller);
-    return { ...decided, changes: caller.changes };
+    return { ...decided, receipts: forClient(decided.receipts), changes: caller.changes };
   }
 
   /** The client repeats an action that was not decided, so its error is reported once. One timeout says nothing yet. */

@@ -76,6 +76,21 @@ const failureSchema = v.object({
   limit: v.exactOptional(v.object({ name: text(300), max: count })),
 });
 
+const seenValues = list(v.tuple([count, count, v.nullable(count)]), SEEN_COUNT_MAX);
+
+/** What the author of a write has seen. The outbox's records describe the fields. */
+const expectedSchema = v.object({
+  id: v.union([text(1_024), v.number()]),
+  settled: count,
+  version: v.nullable(count),
+  stored: v.exactOptional(count),
+  isWhole: v.boolean(),
+  values: seenValues,
+  children: v.exactOptional(seenValues),
+  copied: v.exactOptional(list(name, SEEN_COUNT_MAX)),
+  syncAgeMs: v.exactOptional(v.number()),
+});
+
 const actionSchema = v.object({
   writer: matching(/^[0-9a-f]{16}$/, 'the id of a writer'),
   number: count,
@@ -96,6 +111,8 @@ const actionSchema = v.object({
   /** If it needs another version of the page or the gateway, the call fails with `outdated` and decides nothing. */
   canWait: v.exactOptional(v.boolean()),
   creation: v.exactOptional(actionId),
+  /** Without it, the later commit wins. Wire: a client of 0.9.0 sends none, and its gateway ignores it. */
+  expected: v.exactOptional(expectedSchema),
   seen: list(
     v.object({
       collection: name,
@@ -207,6 +224,8 @@ const callSchema = v.variant('type', [
     doubted: count,
     /** The client has the results of the actions up to this position. */
     settled: v.exactOptional(count),
+    /** The authors of its pending edits knew the outcomes up to this position. Wire: a client of 0.9.0 sends none. */
+    seenUpTo: v.exactOptional(count),
     actions: v.pipe(list(actionSchema, BATCH_COUNT_MAX), v.minLength(1)),
     failure: v.nullable(failureSchema),
   }),

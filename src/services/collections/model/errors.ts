@@ -11,7 +11,7 @@ import { codeOf, CodedError } from '../../../kit/errors.ts';
  * - `not-found`: the row to update does not exist, the row that a field of `references` names, or the entry to revert.
  * - `overlap`: the row's interval overlaps that of another row, against `noOverlap`.
  * - `referenced`: the row cannot be deleted, because another row refers to it.
- * - `changed`: undo, redo or `revert` would overwrite a later change.
+ * - `changed`: undo, redo or `revert` would overwrite a later change, or an offline write one that its author has not seen.
  * - `irreversible`: the history lacks values of the entry to revert, because it was shortened or a row was erased.
  * - `outdated`: another `version` of the page has replaced a field that this write or query needs, or the gateway does
  *   not know a field of the row.

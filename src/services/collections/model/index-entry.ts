@@ -48,9 +48,17 @@ const EMBEDDED_BYTES_MAX = 2_048;
 const KEY_BYTES_MAX = 768;
 
 /** `stamp` makes each version of an entry another one, so that observers hear of it. */
-export type IndexEntry =
+export type IndexEntry = (
   | { readonly id: RowId; readonly row: StoredRow }
-  | { readonly id: RowId; readonly stamp: number };
+  | { readonly id: RowId; readonly stamp: number }
+) & {
+  /**
+   * In the index of a reference that cascades: when the row was written, in ms since the epoch, or 0 if it was last written
+   * by an upgrade. An offline deletion tells by it whether the row is new to its author. An index that is built has no times.
+   */
+  // Stored: missing before 0.10.0.
+  readonly atMs?: number;
+};
 
 /** Whether index entries contain this row. An entry adds a level, so a row of the full depth does not fit. */
 export function isEmbedded(row: StoredRow): boolean {

@@ -18,6 +18,20 @@ export function setReviser<Row>(store: PartitionStore, name: string, reviser: Re
   );
 }
 
+/** Like `Outbox.listen`, but the outbox does not count as observed. So the application still hears of its rejections. */
+export function listenToOutbox(store: PartitionStore, listener: () => void): () => void {
+  let stop: (() => void) | null | undefined;
+  withEngine(store, engine => {
+    if (stop === null) return;
+    stop = engine.listeners.add(listener);
+    listener();
+  }).catch(() => {}); // The collection reports that the code has failed to load.
+  return () => {
+    stop?.();
+    stop = null;
+  };
+}
+
 /** Rewrites the inserts of a collection in the outbox. */
 export function revise<Row>(
   store: PartitionStore,

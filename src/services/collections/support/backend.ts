@@ -31,6 +31,8 @@ export interface RowContext {
   readonly constraints: readonly DeclaredOn<RowContext>[];
   /** The fields that hold attachments. */
   readonly files: readonly string[];
+  /** Whether an offline write may replace what its author has not seen. */
+  readonly lastWriteWins?: boolean;
   readonly onMerge: unknown;
   readonly onConflict: unknown;
   /** Whether a gateway plans its queries and validates its rows again. */

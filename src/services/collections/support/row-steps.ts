@@ -42,6 +42,13 @@ export async function withFilter<T>(
   }
 }
 
+const delays = new WeakMap<StoreTransaction, Promise<void>>();
+
+/** Makes the transaction's calls of all collections wait for this, so that they keep their order. */
+export function delayCalls(tx: StoreTransaction, until: Promise<void>): void {
+  delays.set(tx, until);
+}
+
 export function runsActions(tx: StoreTransaction): boolean {
   return stepFilters.has(tx);
 }
@@ -126,10 +133,13 @@ export function useIn(context: RowContext, tx: StoreTransaction): Use<Transactio
       (rows, filter) => ({ ...filter(context, rows), stored: id => all.stored(id) }),
       all,
     );
-  return async work =>
-    await (tx instanceof Draft
-      ? work(filtered(tx.rowsOf(context)))
-      : context.use(rows => work(filtered(rows.in(tx)))));
+  return async work => {
+    if (tx instanceof Draft) return await work(filtered(tx.rowsOf(context)));
+
+    const delay = delays.get(tx);
+    if (delay) await delay;
+    return await context.use(rows => work(filtered(rows.in(tx))));
+  };
 }
 
 /** A row as the function of a transaction or a draft gets it. */

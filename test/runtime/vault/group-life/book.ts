@@ -69,7 +69,7 @@ export function openBook(
   return {
     ...{ ring, field, entries, info, money },
     editor: new Editor(group, ring, onError),
-    box: outbox(ring),
+    box: outbox(ring, { onError }),
     add: (id: string, photo?: Photo) =>
       entries.insert({
         id,

@@ -430,8 +430,13 @@ class Life {
   /** A short visit may leave before its answers are due, but none of them may be a refusal. */
   #checkAnswers(tab: Tab, answers: Answers, isPatient: boolean): void {
     const { read = 'ok', deletion } = answers;
-    // The row may be one whose insertion is rejected.
-    const refusal = deletion?.why !== 'depends-on-rejected' && deletion?.why;
+    // The row may be one whose insertion is rejected, or that another browser has changed.
+    const isShared = this.#ledger.edits.some(
+      edit =>
+        edit.id === deletion?.id && edit.kind !== 'insert' && edit.tab.browser !== tab.browser,
+    );
+    const excuses = ['depends-on-rejected', ...(isShared ? ['changed'] : [])];
+    const refusal = deletion?.why !== undefined && !excuses.includes(deletion.why) && deletion.why;
     const missing = [
       ...(isPatient ? missingFrom(answers) : []),
       ...(read === 'ok' ? [] : [`a read (${read})`]),

@@ -166,6 +166,7 @@ describe('the quota of attachments', () => {
       async (club, post) => {
         const { client, id: who } = await club.admit('writer');
         const [{ shared }, box] = [openArchive(client, true), outbox(client)];
+        box.listen(() => {}); // The page shows its rejected edits.
         await shared.insert({ id: 'a', who, file: await client.files.add(blobOf(3_000, 1)) });
         await box.flush();
         await shared.insert({ id: 'b', who, file: await client.files.add(blobOf(3_000, 2)) });
@@ -195,6 +196,7 @@ describe('the quota of attachments', () => {
         club.bytesPerMs = 100;
         const { client, id: who } = await club.admit('writer');
         const [{ shared }, box] = [openArchive(client, true), outbox(client)];
+        box.listen(() => {}); // The page shows its rejected edits.
         const add = (seed: number) => client.files.add(blobOf(600_000, seed));
         const wrong = await add(1);
         await shared.insert({ id: 'wrong', who, file: wrong });

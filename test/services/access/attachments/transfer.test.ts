@@ -318,6 +318,7 @@ describe('an edit that waits for its file', () => {
       club.bytesPerMs = 100;
       const { client, id: who } = await club.admit('writer');
       const [{ shared }, box] = [openArchive(client, true), outbox(client)];
+      box.listen(() => {}); // The page shows its rejected edits.
       let uploads: readonly Upload[] = [];
       client.files.observe(latest => (uploads = latest));
       await shared.insert({ id: 'a', who, file: await client.files.add(blobOf(3e6)) });

@@ -1,6 +1,7 @@
 /*
  * The model of an outbox: an edit is a write together with what its author saw. It states "Dependent edits" of
- * docs/build/offline.md: an edit reaches the rows that its author saw, or is rejected, and it is rejected for no other reason.
+ * docs/build/offline.md: an edit reaches the rows that its author saw, or is rejected. It also states "Conflicts": a write
+ * of one row replaces nothing that its author has not seen. An edit is rejected for no other reason.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -29,6 +30,10 @@ export interface Edit {
   readonly needs: readonly string[];
   /** Whether the real local rows may have differed from `saw`. */
   readonly isVague?: boolean;
+  /** The committed rows below `saw`, if its tab was disconnected. */
+  readonly copy?: Rows;
+  /** Set for the retry of a write that was rejected with `changed`. */
+  readonly isForced?: boolean;
 }
 
 /** The rows that a tab shows, and what its pending edits have done to them. */
@@ -140,10 +145,66 @@ export interface Turn {
   readonly rejected: ReadonlySet<string>;
   /** Whether another release may have given the rows another form since the edit was made. */
   readonly isUpgraded?: boolean;
+  /** The committed rows before the outbox began to send. */
+  readonly start?: Rows | undefined;
+  /** Whether the author may read only some rows. Of the others, only new ones keep a deletion from cascading. */
+  readonly hasHiddenRows?: boolean;
 }
 
 /** The permitted outcomes of an edit in its turn. */
 export function commit(rows: Rows, edit: Edit, terms: Terms, turn: Turn): Outcome[] {
+  const outcomes = commitOnSeenRows(rows, edit, terms, turn);
+  if (terms.isLocal || !isChecked(edit)) return outcomes;
+
+  const conflict = { rows, code: 'changed' };
+  return outcomes.flatMap(outcome => {
+    if (outcome.code !== undefined) return outcome;
+    if (turn.isUpgraded || edit.isVague) return [outcome, conflict];
+
+    const unseen = (outcome.changes ?? []).filter(change => replacesUnseen(change, edit, edit.saw));
+    if (unseen.length === 0) return outcome;
+
+    // Another value than the author saw may also be the result of its own earlier edits, or one that they have hidden.
+    const isForeign = (change: Change): boolean =>
+      edit.copy !== undefined &&
+      isDeepStrictEqual(turn.start?.get(change.id), change.before) &&
+      (edit.copy.has(change.id) || change.by !== 'cascade' || !turn.hasHiddenRows) &&
+      replacesUnseen(change, edit, edit.saw, edit.copy);
+    return unseen.some(isForeign) ? conflict : [outcome, conflict];
+  });
+}
+
+function isChecked({ write, run, isForced }: Edit): boolean {
+  return run !== null && !isForced && ['update', 'put', 'delete'].includes(write.type);
+}
+
+/** Whether a change replaces a value that is in none of these states. */
+function replacesUnseen(
+  { id, before, after }: Change,
+  { write }: Edit,
+  ...states: Rows[]
+): boolean {
+  if (!before) return false;
+  const known = states.map(rows => rows.get(id)?.row ?? { id });
+  if (!after) return known.every(row => !isDeepStrictEqual(row, before.row));
+
+  return differingFields(before.row, after.row)
+    .filter(field => write.type !== 'update' || field in write.row)
+    .some(field => known.every(row => !isDeepStrictEqual(row[field], before.row[field])));
+}
+
+/** A rejected write with the values of a later one, which was made on top of it. Null if they have no field in common. */
+export function joined(first: Edit, later: Edit): Edit | null {
+  const [a, b] = [first.write, later.write];
+  if (!isChecked(later) || !('row' in a && 'row' in b) || a.row.id !== b.row.id) return null;
+  if (b.type === 'put') return { ...first, write: b, release: later.release };
+
+  const isCommon = (field: string): boolean => field !== 'id' && field in a.row;
+  if (a.type === 'update' && !Object.keys(b.row).some(isCommon)) return null;
+  return { ...first, write: { ...a, row: { ...a.row, ...b.row } } };
+}
+
+function commitOnSeenRows(rows: Rows, edit: Edit, terms: Terms, turn: Turn): Outcome[] {
   const { saw, targets, promised, shared } = edit;
   const outcomes = outcomesOf(rows, edit.write, terms, edit.name);
   const [run, refusal] = [outcomes[0]!, { rows, code: REFUSED }];

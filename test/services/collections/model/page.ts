@@ -139,7 +139,7 @@ export class Page {
       actions(store, 'all', { run, inRoom: run }, { version }),
     );
     this.undo = isClient ? null : new UndoManager(store);
-    outbox(store, { onError });
+    outbox(store, { onError }).listen(() => {}); // The page shows its rejected edits.
   }
 
   get lists(): Table {

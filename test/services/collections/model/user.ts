@@ -7,6 +7,7 @@ import { roomsFor, underGroups, underQuota, visible } from './model-access.ts';
 import {
   commit,
   editOf,
+  joined,
   localTerms,
   orphaned,
   upgraded,
@@ -31,6 +32,8 @@ type Saved = {
   readonly call?: Promise<End | null>;
   /** Of an action. */
   readonly committed?: Promise<unknown> | undefined;
+  /** Set once it is rejected with `changed`. */
+  readonly isConflict?: boolean;
 };
 
 /** A step of undo or redo. */
@@ -136,7 +139,8 @@ export class User {
       (!this.isVague &&
         !excuses.includes('outdated') &&
         isDeepStrictEqual(this.localOutcomes(edit), outcomesOf(saw, write, blind, name)));
-    return this.isKnown && isClear ? edit : { ...edit, isVague: true };
+    const made = this.tab.isCut ? { ...edit, copy: this.copy } : edit;
+    return this.isKnown && isClear ? made : { ...made, isVague: true };
   }
 
   /** What the local rows make of an edit. */
@@ -145,9 +149,19 @@ export class User {
   }
 
   /** The permitted outcomes of an edit's commit. The page may have been replaced since it was made. */
-  outcomes(rows: Rows, edit: Edit, rejected: ReadonlySet<string> = new Set()): Outcome[] {
+  outcomes(
+    rows: Rows,
+    edit: Edit,
+    rejected: ReadonlySet<string> = new Set(),
+    start?: Rows,
+  ): Outcome[] {
     const { deployment } = this.judge;
-    const turn = { rejected, isUpgraded: deployment.hasBegun };
+    const turn = {
+      rejected,
+      start,
+      hasHiddenRows: !!this.tab.levels,
+      isUpgraded: deployment.hasBegun,
+    };
     const orphan = orphaned(rows, edit, turn);
     if (orphan && !edit.isVague) return [orphan];
     const forms = edit.release < this.committer ? [edit, upgraded(edit, this.#terms)] : [edit];
@@ -380,7 +394,11 @@ export class User {
     }
     this.judge.count('retry');
     this.#pending.push(
-      ...queued.map(({ edit }, index) => ({ id: ids[index]!, edit, attempt: attempts.get(edit)! })),
+      ...queued.map(({ edit, isConflict }, index) => ({
+        id: ids[index]!,
+        edit: isConflict && index === 0 ? { ...edit, isForced: true } : edit,
+        attempt: attempts.get(edit)!,
+      })),
     );
     if (!this.tab.isCut) await this.send();
   }
@@ -388,11 +406,15 @@ export class User {
   /** Waits until the pending edits are decided, and commits them to the model in their order. */
   async send(): Promise<void> {
     const rejections = await this.#drain();
-    let states: Outcome[] = [{ rows: this.judge.rows }];
+    const start = this.judge.rows;
+    const knownCount = this.#rejected.length;
+    let states: Outcome[] = [{ rows: start }];
     for (const saved of this.#pending.splice(0)) {
       const { id, edit, isCancelled } = saved;
       const at = rejections.findIndex(one => one.id === id);
       const error = at < 0 ? undefined : rejections.splice(at, 1)[0]!.error;
+      if (!error && !isCancelled && this.#join(saved, knownCount)) continue;
+
       const rejected = new Set(this.#rejected.map(one => one.edit.name));
       const permitted = states.flatMap(({ rows }) => [
         ...(isCancelled ? [{ rows, code: 'cancelled' }] : []),
@@ -401,7 +423,7 @@ export class User {
           code => ({ rows, code }),
         ),
         // `cancel` is also sure of an edit that has just been rejected.
-        ...this.outcomes(rows, edit, rejected).filter(
+        ...this.outcomes(rows, edit, rejected, start).filter(
           ({ code }) => code ?? isCancelled !== 'surely',
         ),
       ]);
@@ -419,7 +441,8 @@ export class User {
       for (const { rows } of states) this.judge.deployment.note(rows);
       for (const { rows } of states) this.judge.history.add(rows);
       this.judge.expectResult(saved.committed, found);
-      if (error && !told?.code) this.#rejected.push(saved);
+      const isConflict = error?.code === 'changed' && !('operations' in edit.write);
+      if (error && !told?.code) this.#rejected.push({ ...saved, isConflict });
     }
     if (rejections.length > 0) {
       throw new Difference('the outbox has an unexpected rejection', show(rejections));
@@ -427,6 +450,18 @@ export class User {
     this.judge.history.endSending();
     await this.judge.adopt(states, null);
     await this.judge.audit();
+  }
+
+  /** Adds an edit to the rejection of its fields, unless that is among the first ones, which its author knew. */
+  #join({ edit, attempt }: Saved, knownCount: number): boolean {
+    const at = this.#rejected.findLastIndex(one => one.isConflict && joined(one.edit, edit));
+    if (at < knownCount) return false;
+
+    const first = this.#rejected[at]!;
+    this.#rejected[at] = { ...first, edit: joined(first.edit, edit)! };
+    this.judge.history.decide(attempt, true);
+    this.judge.count('joined a rejection');
+    return true;
   }
 
   /** Adds a step to the history, if the write is one. */

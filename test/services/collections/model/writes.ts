@@ -126,7 +126,7 @@ function fitted({ tab }: User, write: Write): Write {
 
 export async function write(user: User, given: Write, style?: Style): Promise<void> {
   const own = fitted(user, given);
-  if (own.type === 'transaction') await user.settle(); // It does not wait for the outbox.
+  if (own.type === 'transaction') await user.settle(); // The model decides the edits for which it waits.
   await (user.tab.isCut ? user.save(own, style) : new WriteCall(user, own, style).decide());
 }
 

@@ -46,6 +46,7 @@ function apart(
     await bob.cards.insert({ id: 1, list: 'A' });
     const [browser, ring] = await household.open('ann');
     const ann = open(ring, true);
+    outbox(ring).listen(() => {}); // The page shows its rejected edits.
     await Promise.all([ann.lists.localRows(), ann.cards.localRows()]);
     household.cut(ring);
     await household.until(

@@ -15,7 +15,9 @@ const released = releasedBuild<{ collections: typeof today }>('20463286').collec
 const SEAT = v.strictObject({ id: v.number(), name: v.string(), meal: v.optional(v.string()) });
 const OPTIONS = { row: SEAT, indexes: { name: ['name'] } } as const;
 const seat = (id: number, name = 'Ann') => ({ id, name });
-const seatsOf = (ring: Tabring) => today.collection(ring, 'seats', { ...OPTIONS, offline: true });
+/** The tests read the rejections from the outbox. */
+const OFFLINE = { ...OPTIONS, offline: true, onError: () => {} } as const;
+const seatsOf = (ring: Tabring) => today.collection(ring, 'seats', OFFLINE);
 const codesOf = (ring: Tabring) => today.outbox(ring).state.rejected.map(({ error }) => error.code);
 
 async function creationsIn(store: MemoryStore): Promise<unknown[]> {

@@ -86,6 +86,7 @@ function appOf(ring: Tabring) {
     },
   });
   const box = outbox(ring);
+  box.listen(() => {}); // The page shows its rejected edits.
   const codes = () => box.state.rejected.map(({ error }) => error.code);
   return { ring, seats, calls, box, codes };
 }

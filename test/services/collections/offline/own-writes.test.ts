@@ -10,6 +10,7 @@ type Item = { id: number; stock?: number; box?: number };
 async function open(ring: Tabring) {
   const boxes = collection<Item>(ring, 'boxes', { offline: true });
   const items = collection<Item>(ring, 'items', { offline: true, references: { box: boxes } });
+  outbox(ring).listen(() => {}); // The page shows its rejected edits.
   await Promise.all([boxes.localRows(), items.localRows()]);
   return { boxes, items };
 }

@@ -41,6 +41,20 @@ describe('receipts', () => {
     expect(unknownCount, 'no writer was evicted').to.be.above(0);
   });
 
+  it('do not call a rejected action committed after many later rejections', () => {
+    const all = Array.from({ length: 40 }, (_, at): SavedAction => {
+      return { ...INTENT, writer: 'ann', number: at + 1, position: at + 1, atMs: 0 };
+    });
+    let receipt: Value | null = null;
+    for (const action of all) {
+      const failure = action.number % 2 ? { name: 'Error', message: 'taken', code: null } : null;
+      receipt = receiptsOf(receipt).after('lineage', [action], failure);
+    }
+    // As a copy of the profile asks.
+    const committed = all.filter(one => receiptsOf(receipt).verdictOf(one, 0) === 'committed');
+    expect(committed).to.deep.equal(all.filter(({ number }) => number % 2 === 0));
+  });
+
   it('refuse a damaged receipt', async () => {
     const property = fc.property(fc.jsonValue(), value => {
       expect(() => receiptsOf([value as Value])).to.throw('damaged');

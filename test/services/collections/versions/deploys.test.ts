@@ -112,6 +112,11 @@ for (const mode of MODES) {
         const page = await site.load();
         open(page, 1, true);
         await outbox(page).flush();
+        // The last edit names the renamed field that has changed meanwhile.
+        const { rejected } = outbox(page).state;
+        expect(rejected.map(({ error }) => error.code)).to.deep.equal(['changed']);
+        await outbox(page).retry(rejected[0]!.id);
+        await outbox(page).flush();
         expect(outbox(page).state).to.deep.include({ rejected: [], error: null });
         expect(await current.where({}).all()).to.deep.equal([
           { id: 'a', ticket: 'x', cost: 300, minutes: 120, note: 'new' },

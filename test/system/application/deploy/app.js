@@ -20,6 +20,8 @@ const bookings = collection(store, 'bookings', {
   ...(version > 0 && { version, upgrade: ({ room, ...rest }) => ({ ...rest, place: room }) }),
 });
 
+const box = outbox(store, { onError: () => {} });
+
 const outcome = call =>
   call.then(
     () => 'done',
@@ -45,7 +47,7 @@ window.app = {
   },
   violations: async () => (await bookings.violations()).length,
   outbox() {
-    const { pending, rejected, error } = outbox(store, { onError: () => {} }).state;
+    const { pending, rejected, error } = box.state;
     const refused = rejected.map(each => `${each.args.id} ${each.error.code}`);
     return { pendingCount: pending.length, rejected: refused, error: error?.code ?? null };
   },

@@ -35,7 +35,7 @@ async function open({ signaling, role }: { signaling: string; role: 'member' | '
       (error: { code: string }) => error.code,
     );
   const club = {
-    ...{ rooms, bookings, outcome, outbox: outbox(ring) },
+    ...{ rooms, bookings, outcome, outbox: outbox(ring, { onError: () => {} }) },
     book: (id: string, hour: number, more: Partial<Booking> = {}) =>
       outcome(bookings.insert({ id, room: 'hall', from: at(hour), to: at(hour + 1), ...more })),
     list: (rows: readonly Booking[]) => rows.map(({ id, note = '' }) => id + note).sort(),

@@ -35,6 +35,7 @@ async function open(signaling: string) {
   const connect = async (device: string) => {
     const client = await gateway.connect({ device });
     const [own, box] = [billsOf(client), outbox(client)];
+    box.listen(() => {}); // The page shows its rejected edits.
     return {
       ...{ client, box, bills: own },
       /** The file repeats the key. */

@@ -14,6 +14,7 @@ const photoOf = (length: number) => Uint8Array.from({ length }, (_, at) => at % 
 async function open(options: Pick<JoinOptions, 'secret' | 'signaling' | 'mayFound'>) {
   const ring = await Tabring.join({ network: 'trip', vault: true, ...options });
   const expenses = collection<Expense>(ring, 'expenses', { files: ['photo'], offline: true });
+  outbox(ring).listen(() => {}); // The page shows its rejected edits.
   const scans = collection<{ id: number; bytes: Uint8Array }>(ring, 'scans');
   const provider = new TabringProvider(openDocuments(ring, 'notes'), 'plan', new Y.Doc());
 

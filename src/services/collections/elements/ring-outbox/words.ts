@@ -2,12 +2,15 @@ import type { OUTBOX_TEXTS } from '../../../../elements/texts/outbox.ts';
 import type { Translator } from '../../../../elements/texts/translator.ts';
 import type { Tabring } from '../../../../index.ts';
 import { codeOf, messageOf } from '../../../../kit/errors.ts';
-import type { OutboxState, RejectedAction } from '../../index.ts';
+import type { FieldConflict, OutboxState, RejectedAction } from '../../index.ts';
 
 type Words = Translator<keyof typeof OUTBOX_TEXTS>;
 
 /** The messages of these codes name ids, which mean nothing to the user. */
 const CONSTRAINT_CODES = ['duplicate', 'not-found', 'overlap', 'referenced'] as const;
+
+/** A longer value is cut, so that it does not push the buttons out of sight. */
+const VALUE_LENGTH_MAX = 500;
 
 const LIBRARY_ERRORS = /^(Access|Collection|Files|Outbox|Tabring)Error$/;
 
@@ -53,15 +56,36 @@ export function explanation(state: OutboxState, words: Words): string {
 }
 
 /** An error of the application's own action is shown as it is. */
-export function describeRejection({ error }: RejectedAction, words: Words): string {
+export function describeRejection({ error, conflicts }: RejectedAction, words: Words): string {
   const { name, code = '', message } = error;
   if (code === 'depends-on-rejected') {
     return words.text(error.dependsOn ? 'rejected.dependent' : 'rejected.replaced');
   }
   if (!LIBRARY_ERRORS.test(name)) return message;
   if (code === 'cancelled' || code === 'outcome-unknown') return words.text(`rejected.${code}`);
+  if (conflicts) return words.text(conflicts.length > 0 ? 'rejected.changed' : 'rejected.unseen');
   const constraint = CONSTRAINT_CODES.find(each => each === code && name === 'CollectionError');
   return words.text(`rejected.${constraint ?? 'other'}`, { message, code });
+}
+
+/** Both values of a field. A deletion has no value of its own. */
+export function describeConflict(
+  { field, mine, theirs }: FieldConflict,
+  { name }: RejectedAction,
+  words: Words,
+): string {
+  const values = { field, mine: describeValue(mine, words), theirs: describeValue(theirs, words) };
+  return words.text(name.endsWith('.delete') ? 'rejected.theirValue' : 'rejected.values', values);
+}
+
+function describeValue(value: unknown, words: Words): string {
+  if (value === undefined || value === null || value === '') return words.text('rejected.empty');
+
+  const withoutBytes = (_name: string, part: unknown): unknown =>
+    part instanceof Uint8Array ? '…' : part;
+  const text = typeof value === 'string' ? value : JSON.stringify(value, withoutBytes);
+  if (text.length <= VALUE_LENGTH_MAX) return text;
+  return `${text.slice(0, VALUE_LENGTH_MAX).toWellFormed()}…`;
 }
 
 export function describeProblem(error: unknown, words: Words): string {

@@ -8,7 +8,8 @@ import { checkStore, type PartitionStore } from '../../support/store.ts';
 import type { ActionGroup } from './outbox/catalog.ts';
 import type { ActionFunction, ActionTransaction } from './disk/contract.ts';
 import { isInDraft, isReopened } from './copy/drafting.ts';
-import { reportOffline, withEngine } from './on-demand.ts';
+import { loadedEngine, reportOffline, withEngine } from './on-demand.ts';
+import { noticed } from './noticed-promise.ts';
 
 /** The result of calling an action. */
 // oxlint-disable-next-line typescript/no-explicit-any -- A call with any result must fit the plain `ActionCall`.
@@ -16,8 +17,8 @@ export interface ActionCall<Result = any> {
   /** Resolves when the action is in the outbox on disk. If it rejects, the action will never run. */
   readonly saved: Promise<void>;
   /**
-   * Resolves to what the committed run has returned, and rejects when the action is rejected. You need not handle it:
-   * rejected actions are listed in the outbox, also after a reload. A result is plain data of at most 16 KiB. A client
+   * Resolves to what the committed run has returned, and rejects when the action is rejected. If you neither handle it
+   * nor observe the outbox, a rejection goes to `onError`, also after a reload. A result is plain data of at most 16 KiB. A client
    * gets undefined unless the gateway's rule has `returns: true`.
    */
   readonly committed: Promise<Result>;
@@ -103,8 +104,14 @@ export function actions<
       ring,
       withEngine(ring, engine => engine.call(group, action, own)),
     );
-    const commit = ticket.then(({ committed }) => committed);
-    commit.catch(() => {}); // `saved` or the outbox reports it.
+    const outcome = ticket.then(({ committed }) => committed);
+    const handle = async (): Promise<void> => {
+      const id = await (await ticket).id;
+      const endHandling = loadedEngine(ring)?.handle(id);
+      await outcome;
+      endHandling?.();
+    };
+    const commit = noticed(outcome, () => void handle().catch(() => {})); // The caller gets that error.
     const result: ActionCall = {
       saved: ticket.then(({ saved }) => saved).then(() => {}),
       get committed() {

@@ -3,7 +3,7 @@ import { codeOf } from '../../../../kit/errors.ts';
 import { isSameValue } from '../../../../kit/same-value.ts';
 import { Deferred } from '../../../../kit/waiting.ts';
 import { CollectionError } from '../../model/errors.ts';
-import { rowKey } from '../../model/index-entry.ts';
+import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import type { RowOrder, RowPage, RowWindow } from '../../model/queries/row-order.ts';
 import type { RowCall, RowContext, Rows, RowStep } from '../../support/backend.ts';
 import { rowOrderOf } from '../../support/query-steps.ts';
@@ -18,11 +18,13 @@ import { isTransient } from './disk/failures.ts';
 import type { Intake } from './outbox/intake.ts';
 import { copyOf, selectRows, TableCopy } from './copy/local-rows.ts';
 import { rowIntent } from './outbox/row-intent.ts';
-import type { Mirror } from './outbox/mirror.ts';
+import type { Checked, Mirror } from './outbox/mirror.ts';
 import { routeOf, type Route } from './copy/read-routes.ts';
 import type { SavedPages } from './saved-pages.ts';
 import type { Synchronizer } from './synchronizer.ts';
 import type { Table, TableListener } from './copy/table.ts';
+import type { Intent } from './disk/records.ts';
+import type { CallMoment } from './outbox/call-moments.ts';
 
 /** The default timeout of calls that cannot do without the ring. */
 export const TIMEOUT_MS = 10_000;
@@ -95,7 +97,19 @@ export class OfflineCollection implements Rows {
     options: OfflineReadOptions,
   ): Promise<RowPage> {
     const page = await this.#answer(query, window, options);
-    return page ?? this.#context.use(rows => rows.read(query, window, options));
+    if (page) return page;
+
+    const read = await this.#context.use(rows => rows.read(query, window, options));
+    this.#doubt(read.rows);
+    return read;
+  }
+
+  /** Notes the rows that the network has shown in a later state than the copy has. Their next edit waits for the copy. */
+  #doubt(rows: readonly StoredRow[]): void {
+    for (const row of rows) {
+      const key = rowKey(row[this.#context.key] as RowId);
+      if (!isSameValue(row, this.#table.row(key, false))) this.#table.doubt(key);
+    }
   }
 
   /** Resolves when a query can show rows from the disk: the saved pages, or else the whole copy. */
@@ -157,10 +171,7 @@ export class OfflineCollection implements Rows {
     if (chosen === 'either') {
       const reading = this.#context.use(rows => rows.read(query, window, options));
       const page = await this.#readInTime(reading, untilMs - environment.now(), signal);
-      for (const row of page?.rows ?? []) {
-        const key = rowKey(order.idOf(row));
-        if (!isSameValue(row, table.row(key, false))) table.doubt(key);
-      }
+      this.#doubt(page?.rows ?? []);
       if (page) return page;
     } else await this.#untilReadable(order, options);
     if (table.isTooLarge) return null;
@@ -195,16 +206,29 @@ export class OfflineCollection implements Rows {
       this.#context.use(rows => rows.write(call, step, options));
     if (hasFunction(call)) return this.bypass(direct, options);
     if (this.#table.isTooLarge) return direct();
-    const { intake, loaded } = this.#ports;
-    const prepare = () =>
-      Promise.all([step, loaded]).then(([prepared]) => rowIntent(this.#context, call, prepared));
+    const { intake, loaded, mirror } = this.#ports;
+    const prepare = async (moment: CallMoment): Promise<Intent & Checked> => {
+      const checks = this.#checksOf(call, moment);
+      const [prepared] = await Promise.all([step, loaded]);
+      return { ...(await rowIntent(this.#context, call, prepared)), ...checks };
+    };
     try {
       const onShown = (): void => pendingOf(this.#context).handOver(step);
-      return (await intake.write(prepare, options, onShown)).result;
+      const run = await mirror.moments.during(mirror.meta?.settled, moment =>
+        intake.write(() => prepare(moment), options, onShown),
+      );
+      return run.result;
     } catch (error) {
       if (codeOf(error) === 'incomplete' && this.#table.isTooLarge) return direct();
       throw error;
     }
+  }
+
+  /** What keeps a write from replacing changes that its author has not seen. An insert replaces nothing. */
+  #checksOf({ type }: RowCall, moment: CallMoment): Checked & Pick<Intent, 'contact'> {
+    if (type === 'insert' || this.#context.lastWriteWins) return {};
+    if (type !== 'delete') return { moment };
+    return { moment, contact: this.#ports.synchronizer.contact };
   }
 
   /** Runs a write that cannot be stored, after the actions that are in the outbox. */

@@ -16,6 +16,8 @@ import { hearOfVersion } from '../schema/later-rows.ts';
 import { DeferredChecks } from './deferred-checks.ts';
 import { deleteDependents, planDeletion, referrersOf } from './deletion.ts';
 import { checkParents, checkRow, needsUnbuilt } from './row-checks.ts';
+import { childWriteTimes, editLogs } from '../../support/edit-log.ts';
+import { isCascading } from '../writes/entry-writer.ts';
 
 /** What the check of one constraint usually takes of a transaction's keys and ranges, when it was read ahead. */
 export const KEYS_PER_CHECK = 4;
@@ -45,7 +47,13 @@ export async function writeChecked(
   { isDeferred = false, isReplay = false }: WriteMode = {},
 ): Promise<StoredRow | undefined> {
   const deferred = DeferredChecks.of(tx, { context, id }, isDeferred || isReplay);
-  const gate: RowGate = async (planned, write) => {
+  const gate: RowGate = async (planned, writeOnly) => {
+    const write = (): boolean => {
+      const isWritten = writeOnly();
+      if (isWritten) noteWrite(context, tx, planned);
+      return isWritten;
+    };
+
     checkWritable(context, planned);
     if (needsUnbuilt(planned)) {
       await context.untilBuilt();
@@ -73,6 +81,16 @@ export async function writeChecked(
   };
   const checking = deferred ? 'later' : 'now';
   return writeRow(context.layout, tx, id, informed, { gate, checking, edit: { context } });
+}
+
+/** Tells the outbox of a write: one of the action that it is committing, or one that has passed it by. */
+function noteWrite(context: OperationContext, tx: StoreTransaction, planned: PlannedChange): void {
+  const { id, before, after, schema } = planned;
+  const log = editLogs.get(tx);
+  if (log) log.written.push({ context, id, before, after });
+  else if (after && schema.indexes.some(isCascading)) {
+    childWriteTimes.set(context.layout.store, context.layout.environment.wallMs());
+  }
 }
 
 function hasChecks(context: OperationContext, { schema, before, after }: PlannedChange): boolean {

@@ -13,6 +13,7 @@ import { referencesOf } from '../../model/constraints/constraint.ts';
 import { checkParent } from '../constraints/references.ts';
 import { recordRewrite } from '../merges/rewrites.ts';
 import { recordBreach, recordDuplicate } from '../merges/row-conflicts.ts';
+import { upgradedRows } from '../writes/entry-writer.ts';
 
 /*
  * Index entries are made from rows as they are stored. A row that an older page writes without a default, or in an older
@@ -38,7 +39,11 @@ export async function migrateRow(
   if (isSameValue(row, value)) return;
   onWrite(key, true);
   // A write of the same transaction may have changed the row meanwhile.
-  const change: RowChange = found => (isSameValue(found, value) ? row : found);
+  const change: RowChange = found => {
+    if (!found || !isSameValue(found, value)) return found;
+    upgradedRows.add(found);
+    return row;
+  };
   const after = await writeRow(layout, tx, decodeKey(key)[0] as RowId, change);
   if (after && isSameValue(after, row)) {
     await recordRewrite(context, tx, key, { before: value as StoredRow, after });

@@ -12,6 +12,7 @@ import {
 } from '../../model/index-entry.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import type { IndexRecord, Layout } from '../layout.ts';
+import { referencesOf } from '../../model/constraints/constraint.ts';
 
 /** The entry of one row in one index. */
 export interface EntryContext {
@@ -19,6 +20,8 @@ export interface EntryContext {
   readonly tx: StoreTransaction;
   readonly index: IndexRecord;
   readonly id: RowId;
+  /** See `IndexEntry`. */
+  readonly atMs?: number;
 }
 
 /**
@@ -40,6 +43,9 @@ export const refusedBy = new WeakMap<object, IndexRecord>();
 
 /** The rows of each error `duplicate` of a unique index. */
 export const duplicates = new WeakMap<object, Duplicate>();
+
+/** The stored rows that upkeep is replacing by their current form. That is no change for which an offline deletion stops. */
+export const upgradedRows = new WeakSet<StoredRow>();
 
 const NOTHING = (): void => {};
 
@@ -64,14 +70,21 @@ export async function planEntry(
   const isKept = span && isSameValue(storedIntervalOf(span, before), storedIntervalOf(span, after));
   if (isKept && index.isReady) return NOTHING;
   const key = after && entryKey(index, { id, row: after }, checking === 'now' && index.isReady);
+  const isUpgrade = checking === 'never' && before !== undefined && upgradedRows.has(before);
+  const dated = { ...context, atMs: isUpgrade ? 0 : context.layout.environment.wallMs() };
   const [remove, put] = await allOf([
     before ? planRemoval(context, before, key) : NOTHING,
-    after && key !== undefined ? planPut(context, { key, row: after }, checking) : NOTHING,
+    after && key !== undefined ? planPut(dated, { key, row: after }, checking) : NOTHING,
   ]);
   return () => {
     remove?.();
     put?.();
   };
+}
+
+/** Whether the index finds the rows that a deletion cascades to. */
+export function isCascading(index: IndexRecord): boolean {
+  return referencesOf([index]).some(({ onDelete }) => onDelete === 'cascade');
 }
 
 /** Like `Promise.all`, but it waits for all: a caller may catch a refusal and commit, and then no read must be open. */
@@ -129,12 +142,14 @@ export async function putEntry(
 }
 
 async function planPut(
-  { layout, tx, index, id }: EntryContext,
+  { layout, tx, index, id, atMs }: EntryContext,
   { key, row }: { readonly key: string; readonly row: StoredRow },
   checking: Checking,
 ): Promise<() => void> {
   const entries = layout.entries(index);
-  const entry = entryValue(index, { id, row }, layout.environment);
+  const plain = entryValue(index, { id, row }, layout.environment);
+  const entry =
+    atMs !== undefined && isCascading(index) ? { ...(plain as IndexEntry), atMs } : plain;
   if (!index.isUnique) {
     const { run } = await entries.runOf(tx, key); // The key has that of the row: no other row can be there.
     return () => run.put(key, entry);

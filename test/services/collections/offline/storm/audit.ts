@@ -14,7 +14,8 @@ export async function audit(
     reader.notes.where({}).all(),
   ]);
   const { saved, told, rejected, replaced } = history;
-  const found = await people[0]!.tabs[0]!.desks!.audit();
+  const { desks, cards } = people[0]!.tabs[0]!;
+  const found = [...(await desks!.audit()), ...(await cards!.audit())];
   const expect = (isRight: boolean, text: string): void => void (isRight || found.push(text));
   const committed = [...ledgers.flatMap(({ entries }) => entries), ...notes.map(({ id }) => id)];
   const shared: Readonly<Record<string, unknown>> = notes.find(({ id }) => id === 'shared') ?? {};

@@ -68,13 +68,19 @@ export class Desks {
       const [id, token] = [Math.floor(random() * DESK_COUNT), `desk${++this.#tokenCount}`];
       const rejected = box.state.rejected.find(({ name }) => name === 'desks.insert');
       if (rejected && random() < 0.2) return box.retry(rejected.id).then(() => this.retryCount++);
-      if (!shown.some(desk => desk.id === id)) return desks.insert({ id, owner: token });
+      // A row that the disk has refused was shown for a moment, and has never existed.
+      const insert = () =>
+        desks.insert({ id, owner: token }).catch((error: { code?: string }) => {
+          if (error.code === 'store-full') this.#rejectedOwners.add(token);
+          throw error;
+        });
+      if (!shown.some(desk => desk.id === id)) return insert();
       if (random() < 0.6) {
         return this.#saw.set(token, (await desks.update(id, { note: token })).owner);
       }
       this.#saw.set(token, '');
       await remove({ id, token }).saved;
-      return desks.insert({ id, owner: token });
+      return insert();
     };
     return {
       edit: random =>

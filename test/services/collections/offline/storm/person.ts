@@ -8,6 +8,7 @@ import type { Tabring, Transaction } from '../../../../../src/index.ts';
 import type { Simulation } from '../../../../../src/simulation/index.ts';
 import { type SimulatedBrowser } from '../simulated-browser.ts';
 import { openApp, type App } from './app.ts';
+import { Cards, type CardUser } from './cards.ts';
 import { Desks, type DeskUser } from './desks.ts';
 
 const SEAT_COUNT = 4;
@@ -39,11 +40,13 @@ export class History {
     restores: 0,
   };
   readonly desks: Desks;
+  readonly cards: Cards;
   tokenCount = 0;
 
   constructor(violations: string[]) {
     this.violations = violations;
     this.desks = new Desks(violations);
+    this.cards = new Cards(violations);
   }
 }
 
@@ -52,6 +55,7 @@ export interface Tab {
   /** Null while the page is closed or joining. */
   app: App | null;
   desks?: DeskUser;
+  cards?: CardUser;
   isOpening: boolean;
   /** The last rows of its views, with pending actions. */
   readonly views: Record<string, readonly object[]>;
@@ -60,6 +64,8 @@ export interface Tab {
 /** A browser with its tabs, which checks every drawing of its views. */
 export class Person {
   readonly browser: SimulatedBrowser;
+  /** The name of the browser, or of the one whose copy it is. */
+  readonly profile: string;
   readonly tabs: Tab[] = [];
   isCutOff = false;
   /** The next tab that sends a commit crashes before it has stored the result, or just after. */
@@ -69,7 +75,13 @@ export class Person {
   /** The tabs that are running an action in a real transaction. */
   readonly #sending = new Set<Tabring>();
 
-  constructor(sim: Simulation, history: History, browser: SimulatedBrowser) {
+  constructor(
+    sim: Simulation,
+    history: History,
+    browser: SimulatedBrowser,
+    profile = browser.name,
+  ) {
+    this.profile = profile;
     this.#sim = sim;
     this.#history = history;
     this.browser = browser;
@@ -79,7 +91,7 @@ export class Person {
       for (const [key, record] of records) {
         if (!key.startsWith('action/')) continue;
         const { group, name, args } = record as SavedAction;
-        if (group === 'desks') continue;
+        if (['desks', 'cards', 'comments'].includes(group)) continue;
         history.saved.push({ who: browser.name, token: tokenOf(args), name });
       }
     };
@@ -97,7 +109,9 @@ export class Person {
       await this.#sim.sleep(this.#sim.random.next() * 300);
     }
     const app = openApp(ring, (tx, run) => this.#around(ring, tx, run));
-    Object.assign(own, { ring, app, desks: this.#history.desks.open(ring), isOpening: false });
+    const desks = this.#history.desks.open(ring);
+    const cards = this.#history.cards.open(ring, this.profile);
+    Object.assign(own, { ring, app, desks, cards, isOpening: false });
     this.#watch(own, app);
   }
 
@@ -108,10 +122,11 @@ export class Person {
     this.browser[how](tab.ring);
   }
 
-  /** Calls one random action, and one for the desks. */
-  edit({ app, desks }: Tab, random: () => number): void {
+  /** Calls one random action, and one each for the desks and the cards. */
+  edit({ app, desks, cards }: Tab, random: () => number): void {
     if (!app) return;
     desks?.edit(random);
+    cards?.edit(random);
     const { told, counts } = this.#history;
     const who = this.browser.name;
     const token = `${who}${++this.#history.tokenCount}`;

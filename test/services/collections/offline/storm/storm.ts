@@ -19,7 +19,7 @@ export async function runStorm(seed: number): Promise<StormReport> {
   const storm = new Storm(seed, { slotCount: 2, degree: degreeOf(seed, 3) });
   const history = new History(storm.violations);
   const people = new People(storm.sim, history);
-  const { counts, saved, rejected, desks } = history;
+  const { counts, saved, rejected, desks, cards } = history;
   await storm.phase(async () => {
     await people.begin({ hasAlwaysOn: seed % 2 === 1 });
     // A storm without any offline action has tested too little, so it goes on.
@@ -37,6 +37,8 @@ export async function runStorm(seed: number): Promise<StormReport> {
     dependents: desks.dependents.size,
     replacedRows: desks.replaced.size,
     retries: desks.retryCount,
+    conflicts: cards.conflicts.size,
+    replacements: cards.retryCount,
     seconds,
   });
 }
@@ -46,7 +48,11 @@ class People {
   readonly #history: History;
   readonly #people: Person[];
   readonly #openings: Promise<void>[] = [];
-  #backup: { readonly disk: MemoryRecords; readonly savedCount: number } | null = null;
+  #backup: {
+    readonly disk: MemoryRecords;
+    readonly savedCount: number;
+    readonly cardCount: number;
+  } | null = null;
 
   constructor(sim: Simulation, history: History) {
     this.#sim = sim;
@@ -61,6 +67,7 @@ class People {
     for (const person of [...this.#people, this.#people[0]!]) await person.open();
     const { notes } = this.#people[0]!.tabs[0]!.app!;
     await notes.insertAll([{ id: 'shared' }]);
+    await this.#people[0]!.tabs[0]!.cards!.begin();
     if (!(await notes.get('shared', { optimistic: true }))) {
       this.#history.violations.push('a tab does not find the row that it has just inserted');
     }
@@ -139,7 +146,7 @@ class People {
     if (counts.copies > 0) return;
     counts.copies += 1;
     const browser = new SimulatedBrowser(this.#sim, 'copy', person.browser.snapshot());
-    const copy = new Person(this.#sim, this.#history, browser);
+    const copy = new Person(this.#sim, this.#history, browser, person.profile);
     this.#people.push(copy);
     this.#openings.push(copy.open());
   }
@@ -147,17 +154,22 @@ class People {
   /** Bob's disk goes back to an earlier state, with actions that may have been committed since. */
   #backUpOrRestore(): void {
     const bob = this.#people[1]!;
-    const { saved, replaced, counts } = this.#history;
+    const { saved, replaced, counts, cards } = this.#history;
     // A copy that runs on would send its actions beside those of the restored disk, in any order.
     if (counts.copies > 0) return;
     if (!this.#backup) {
-      this.#backup = { disk: bob.browser.snapshot(), savedCount: saved.length };
+      this.#backup = {
+        disk: bob.browser.snapshot(),
+        savedCount: saved.length,
+        cardCount: cards.editCount,
+      };
       return;
     }
     for (const tab of bob.tabs) bob.end(tab, 'crash');
     for (const { who, token } of saved.slice(this.#backup.savedCount)) {
       if (who === 'bob') replaced.add(token);
     }
+    cards.restore('bob', this.#backup.cardCount);
     bob.browser.disk = this.#backup.disk;
     this.#backup = null;
     counts.restores += 1;

@@ -53,6 +53,21 @@ export interface PendingAction {
 export interface RejectedAction extends PendingAction {
   /** Has the `name`, `message` and `code` of the error that the action threw. See `OutboxError` for `dependsOn`. */
   readonly error: Error & { readonly code?: string; readonly dependsOn?: string | null };
+  /**
+   * For an `update`, a `put` or a `delete` that was rejected with `changed`: the fields in which it would replace another
+   * person's value. It is empty if only the cascade of a deletion has changed, if this page's copy lacks the row, or if
+   * the page has another `version` than the write.
+   */
+  readonly conflicts?: readonly FieldConflict[];
+}
+
+/** A field of a rejected write that another browser has changed. A value is undefined if the row lacks the field. */
+export interface FieldConflict {
+  readonly field: string;
+  /** The value that a retry would store. Undefined for a deletion. */
+  readonly mine: unknown;
+  /** The committed value, as this browser's copy has it now. */
+  readonly theirs: unknown;
 }
 
 /**

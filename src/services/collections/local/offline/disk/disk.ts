@@ -32,6 +32,7 @@ import {
   metaSchema,
   pagesSchema,
   parseRecord,
+  rejectionSchema,
   type Action,
   type Meta,
   type PagesRecord,
@@ -224,7 +225,7 @@ export class Disk {
       await putReading(tx, settlement.reading);
       for (const { position } of actions) tx.delete(actionKey(position));
       const listed = rejections.filter(one => !meta.cancelled.includes(withdrawalOf(one.action)));
-      for (const rejection of listed) tx.put(rejectedKey(rejection.action.position), rejection);
+      for (const rejection of listed) await putRejection(tx, rejection);
       const oldEnd = results.length > 0 ? meta.settled - RESULT_AGE_MAX : 0;
       for (const old of oldEnd > 0 ? await listResults(tx, 0, oldEnd) : []) {
         tx.delete(resultKey(old.position));
@@ -291,6 +292,16 @@ export class Disk {
         : {},
     );
     return action.position > Math.max(tried, settled);
+  }
+
+  /** Notes that a page has heard of these rejections, and returns those that were news. Other tabs need not hear of it. */
+  markTold(rejections: readonly Rejection[]): Promise<Rejection[]> {
+    return this.#device.transact('readwrite', async tx => {
+      const stored = await Promise.all(rejections.map(({ action }) => readRejection(tx, action)));
+      const untold = stored.flatMap(one => (one && !one.isTold ? one : []));
+      for (const one of untold) tx.put(rejectedKey(one.action.position), { ...one, isTold: true });
+      return untold;
+    });
   }
 
   async dismiss(action: SavedAction): Promise<void> {
@@ -370,6 +381,21 @@ function putActions(
     tx.put(actionKey(position), { ...action, position });
   }
   return { last: last + actions.length };
+}
+
+async function readRejection(
+  tx: DiskTransaction,
+  { position }: SavedAction,
+): Promise<Rejection | undefined> {
+  const record = await tx.get(rejectedKey(position));
+  return record === undefined ? undefined : parseRecord(rejectionSchema, record);
+}
+
+/** A rejection that later edits have joined replaces its former record, of which a page may have heard. */
+async function putRejection(tx: DiskTransaction, rejection: Rejection): Promise<void> {
+  const { action, lastJoined } = rejection;
+  const former = lastJoined === undefined ? undefined : await readRejection(tx, action);
+  tx.put(rejectedKey(action.position), { ...rejection, ...(former?.isTold && { isTold: true }) });
 }
 
 function deleteRejected(

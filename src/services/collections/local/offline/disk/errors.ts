@@ -4,7 +4,8 @@ import { CollectionError } from '../../../model/errors.ts';
 /**
  * The code of an `OutboxError`.
  * - `busy`: the outbox is full.
- * - `cancelled`: the action was withdrawn, or it was rejected and then dismissed or retried in another tab.
+ * - `cancelled`: the action was withdrawn, or it was rejected and then dismissed or retried in another tab, or long ago
+ *   in a copy of the profile.
  * - `depends-on-rejected`: the row that the action's author saw was not created, or another row has its key now.
  * - `outcome-unknown`: the action may have been committed, and the network cannot tell. It is not sent again.
  * - `restored`: the network was restored from a backup, and an offline copy is about to lose `rows`. Only for `onError`.

@@ -10,6 +10,9 @@ import { reviserOf } from './revisers.ts';
 import { idOf, type Failure, type Meta, type SavedAction } from '../disk/records.ts';
 import { BATCH_RESULT_BYTES, type Result as Returned } from '../disk/results.ts';
 import { checkedAtEnd } from '../../../support/last-checks.ts';
+import type { StoredRow } from '../../../model/index-entry.ts';
+import { logEdits } from '../../../support/edit-log.ts';
+import { checkSeen, type CommitState } from './unseen-changes.ts';
 
 /** Actions run one after the other, each with reads of its own. */
 const TIMEOUT_MS = 30_000;
@@ -34,6 +37,8 @@ export interface Batch<Item> extends Pick<Meta, 'browser' | 'doubted'> {
   readonly lineage: string;
   /** See `Meta`. Without it, the receipt keeps no results. */
   readonly settled?: number;
+  /** The authors of all pending edits knew the outcomes up to this position. Without it, the receipt keeps no `OwnValues`. */
+  readonly seenUpTo?: number;
   readonly actions: readonly Item[];
   readonly failure: Failure | null;
 }
@@ -54,6 +59,8 @@ export interface BatchPorts<Item, Caller, Result> {
     caller: Caller,
     keep: (result: Value) => void,
   ): Promise<Result>;
+  /** Whether the writer may read a row of this collection. Default: it may. */
+  isVisible?(caller: Caller, collection: string, row: StoredRow): boolean;
   /** The last step of an attempt that decides these actions. */
   end?(actions: readonly Item[]): Promise<void>;
   /** The form in which an action's error is stored. */
@@ -74,11 +81,12 @@ export interface BatchOutcome<Caller, Result> {
  * Rejects only if nothing was decided, or the outcome is unknown.
  */
 export async function commitBatch<
-  Item extends Counted & Partial<Pick<SavedAction, 'kind' | 'group' | 'name' | 'args'>>,
+  Item extends Counted &
+    Partial<Pick<SavedAction, 'kind' | 'group' | 'name' | 'args' | 'expected'>>,
   Caller,
   Result,
 >(
-  { lineage, doubted, settled, ...batch }: Batch<Item>,
+  { lineage, doubted, settled, seenUpTo, ...batch }: Batch<Item>,
   ports: BatchPorts<Item, Caller, Result>,
 ): Promise<BatchOutcome<Caller, Result>> {
   let { actions, failure } = batch;
@@ -92,6 +100,7 @@ export async function commitBatch<
   const passes = (): boolean =>
     failure !== null || actions.every(one => reviserOf(ports.store, one)?.makesRoom(one.args));
   const clock = environmentOf(ports.store);
+  const beganMs = clock.wallMs();
   const attempt = async (tx: Transaction): Promise<BatchOutcome<Caller, Result>> => {
     doneCount = null;
     if (++attemptCount > WHOLE_ATTEMPT_COUNT) {
@@ -113,9 +122,10 @@ export async function commitBatch<
     // First, so that the receipt has room in the transaction.
     if (isFirst) await ports.receipts.enroll?.(tx);
     const isPadding = vault === 'padding';
+    const own = receipts.ownValues(lineage, seenUpTo ?? Infinity);
     const first = isPadding
-      ? receipts.after(lineage, [], null, { settled })
-      : receipts.after(lineage, open, failure);
+      ? receipts.after(lineage, [], null, { settled, own: own.entries })
+      : receipts.after(lineage, open, failure, { own: own.entries });
     // In a full vault a receipt may not grow. With padding it need not, so an action that adds no data commits.
     if (isPadding || (vault !== 'has room' && passes())) {
       const padding = new Uint8Array(Math.max(0, growthBytes) + PADDING_BYTES);
@@ -125,16 +135,27 @@ export async function commitBatch<
     if (isPadding) return { caller, isDenied, results, receipts: entries };
     const endMs = clock.now() + SLOW_MS;
     const returned: Returned[] = [];
+    const isVisible: CommitState['isVisible'] = ({ context }, row) =>
+      ports.isVisible?.(caller, context.name, row) ?? true;
     for (const action of failure ? [] : open) {
       const keep = (value: Value): void =>
         void returned.push({ id: idOf(action), position: action.position, value });
       doneCount = results.length;
-      doneCount = results.push(await checkedAtEnd(tx, () => ports.run(tx, action, caller, keep)));
+      const log = logEdits(tx);
+      const result = await checkedAtEnd(tx, () => ports.run(tx, action, caller, keep));
+      if (action.expected) await checkSeen(action.expected, log, { own, beganMs, isVisible });
+      if (seenUpTo !== undefined) own.add(action, log.written);
+      doneCount = results.push(result);
       if (clock.now() > endMs || sizeOf(returned) > BATCH_RESULT_BYTES) break;
     }
     const decided = failure ? open : open.slice(0, results.length);
-    const receipt = receipts.after(lineage, decided, failure, { results: returned, settled });
-    if (decided.length < open.length || receipt.results) partition.put(lineage, receipt);
+    const receipt = receipts.after(lineage, decided, failure, {
+      results: returned,
+      settled,
+      own: own.entries,
+    });
+    const differs = decided.length < open.length || receipt.results !== undefined || own.hasNews;
+    if (differs) partition.put(lineage, receipt);
     growthBytes = sizeOf(receipt) - sizeOf(entries.find(([key]) => key === lineage)?.[1] ?? null);
     await ports.end?.(decided);
     const others = entries.filter(([key]) => key !== lineage);

@@ -18,6 +18,7 @@ import {
 import { drawListeners } from './action-ids.ts';
 import type { ActionWork } from './catalog.ts';
 import { effectOf, insertionOf, nameHash, RunRecord, type UsedRow } from './run-record.ts';
+import { isConflict } from './joined-edits.ts';
 
 /*
  * An edit applies only to the row that its author saw.
@@ -222,7 +223,15 @@ export function withDependents(id: string, actions: readonly SavedAction[]): Sav
 
 /** What a retry of this action queues. A dependent that was withdrawn, or may have been committed, stays rejected. */
 export function toRetry(id: string, rejections: readonly Rejection[]): SavedAction[] {
-  const actions = rejections.flatMap(({ action, failure: { name, code } }) => {
+  const actions = rejections.flatMap(rejection => {
+    const { action, failure } = rejection;
+    const { name, code } = failure;
+    // The user has been shown the other person's change, and has chosen to replace it.
+    if (isConflict(rejection) && idOf(action) === id) {
+      const { expected: _, ...unchecked } = action;
+      return unchecked;
+    }
+
     const isFinal = name === 'OutboxError' && (code === 'cancelled' || code === 'outcome-unknown');
     return isFinal && idOf(action) !== id ? [] : action;
   });

@@ -13,7 +13,7 @@ import type { Device } from '../disk/device.ts';
 import type { DraftRun } from '../copy/draft.ts';
 import { leftError, OutboxError } from '../disk/errors.ts';
 import { errorOf } from '../disk/failures.ts';
-import type { Mirror, Place } from './mirror.ts';
+import type { Checked, Mirror, Place } from './mirror.ts';
 import { unpack } from '../disk/packed.ts';
 import { measure } from '../disk/plain-data.ts';
 import { idOf, type Action, type Intent, type Meta } from '../disk/records.ts';
@@ -101,7 +101,7 @@ export class Intake {
 
   /** Saves an action, or refuses it if it fails on the local rows. */
   write(
-    prepare: () => Intent | Promise<Intent>,
+    prepare: () => Intent | Promise<Intent & Checked>,
     options: WaitOptions,
     onShown: (id: string) => void = () => {},
   ): Promise<DraftRun> {
@@ -203,7 +203,7 @@ export class Intake {
     const finish = (await this.#ports.waitingRoom(mirror.waiting.length > 0))?.admit;
     signal?.throwIfAborted();
     this.#checkRoom(byteCount, 1);
-    const called: Action = {
+    const called: Action & Checked = {
       ...intent,
       args: structuredClone(intent.args),
       ...this.#newIdentity(),

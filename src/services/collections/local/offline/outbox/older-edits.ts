@@ -13,7 +13,7 @@ import type { Intent } from '../disk/records.ts';
 /* Pending patches that an earlier version of the page has saved. */
 
 /** Each key that is typed may save a patch, so a larger row is not saved with it. */
-const BASE_BYTES_MAX = 2 ** 13;
+export const BASE_BYTES_MAX = 2 ** 13;
 
 export type Patch = { readonly id: RowId; readonly changes: Fields };
 

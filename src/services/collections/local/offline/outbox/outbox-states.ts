@@ -3,14 +3,24 @@ import type { OutboxState, PendingAction, RejectedAction } from '../disk/contrac
 import { errorOf } from '../disk/failures.ts';
 import type { Mirror } from './mirror.ts';
 import { idOf, type Action, type Rejection } from '../disk/records.ts';
+import { rowKey, type StoredRow } from '../../../model/index-entry.ts';
+import type { Table } from '../copy/table.ts';
+import { conflictsOf } from './field-conflicts.ts';
+import { isConflict } from './joined-edits.ts';
 
 /** Builds snapshots of the outbox on demand. What has not changed keeps its identity. */
 export class OutboxStates {
   readonly #pending = new WeakMap<Action, PendingAction>();
   readonly #rejected = new WeakMap<Rejection, RejectedAction>();
   readonly #unknown = new WeakMap<Action, Error>();
-  #rejections: readonly Rejection[] | undefined;
+  /** The committed row from which the `conflicts` of each rejection were made. */
+  readonly #compared = new WeakMap<Rejection, StoredRow | undefined>();
+  readonly #tables: ReadonlyMap<string, Table>;
   #last: OutboxState | undefined;
+
+  constructor(tables: ReadonlyMap<string, Table>) {
+    this.#tables = tables;
+  }
 
   of(
     { actions, waiting, fresh, rejected }: Mirror,
@@ -18,18 +28,12 @@ export class OutboxStates {
   ): OutboxState {
     const last = this.#last;
     const pending = [...actions, ...waiting, ...fresh.keys()].map(action => this.#describe(action));
-    const isSame =
-      last?.pending.length === pending.length &&
-      pending.every((each, at) => each === last.pending[at]);
+    const described = rejected.map(each => this.#describeRejected(each));
     const next: OutboxState = {
       ...others,
-      pending: isSame ? last.pending : pending,
-      rejected:
-        last && rejected === this.#rejections
-          ? last.rejected
-          : rejected.map(each => this.#describeRejected(each)),
+      pending: unlessSame(pending, last?.pending),
+      rejected: unlessSame(described, last?.rejected),
     };
-    this.#rejections = rejected;
     const fields = Object.keys({ ...last, ...next }) as (keyof OutboxState)[];
     this.#last = last && fields.every(field => next[field] === last[field]) ? last : next;
     return this.#last;
@@ -57,11 +61,27 @@ export class OutboxStates {
   }
 
   #describeRejected(rejection: Rejection): RejectedAction {
-    const known = this.#rejected.get(rejection) ?? {
-      ...this.#describe(rejection.action),
-      error: errorOf(rejection.failure),
+    const { action, failure } = rejection;
+    const table = this.#tables.get(action.group);
+    const id = isConflict(rejection) ? action.expected?.id : undefined;
+    const row = id === undefined ? undefined : table?.row(rowKey(id), /* isOptimistic */ false);
+
+    const known = this.#rejected.get(rejection);
+    if (known && this.#compared.get(rejection) === row) return known;
+
+    const described = {
+      ...this.#describe(action),
+      error: known?.error ?? errorOf(failure),
+      ...(id !== undefined && { conflicts: conflictsOf(action, table) }),
     };
-    this.#rejected.set(rejection, known);
-    return known;
+    this.#rejected.set(rejection, described);
+    this.#compared.set(rejection, row);
+    return described;
   }
+}
+
+/** The former list, if it has the same members. */
+function unlessSame<T>(list: readonly T[], former: readonly T[] | undefined): readonly T[] {
+  const isSame = former?.length === list.length && list.every((each, at) => each === former[at]);
+  return isSame ? former : list;
 }
