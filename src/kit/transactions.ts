@@ -1,3 +1,4 @@
+import { DECLARES } from '../api/calls/access.ts';
 import { BY_LIBRARY } from '../api/lifecycle/open-writes.ts';
 import type { Transaction, TransactionOptions } from '../index.ts';
 import { isVaultFull } from './errors.ts';
@@ -12,6 +13,9 @@ export { isInTransaction, Scope } from '../api/data/transaction-scope.ts';
  * size, on a busy key or an outdated copy, and the second one has its turn.
  */
 export const WHOLE_ATTEMPT_COUNT = 2;
+
+/** The options of a transaction that only stores what the page's code declares. It is not the network's first write. */
+export const DECLARATION: object = { [DECLARES]: true };
 
 type Method = 'transaction' | 'commit';
 type Begin = (work: unknown, options: TransactionOptions & { [BY_LIBRARY]?: true }) => unknown;

@@ -1,7 +1,7 @@
 import { doubledMs } from '../core/kernel/backoff.ts';
 import type { CallOptions, Environment } from '../index.ts';
 import { onAbort } from '../runtime/abort.ts';
-import { unlessAborted, deadlineClock } from '../runtime/wait.ts';
+import { unlessAborted, deadlineClock, withSignals } from '../runtime/wait.ts';
 
 export {
   afterStandstill,
@@ -10,7 +10,7 @@ export {
   setProgress,
 } from '../api/lifecycle/progress.ts';
 export { onAbort } from '../runtime/abort.ts';
-export { deadlineClock, Deferred, unlessAborted } from '../runtime/wait.ts';
+export { deadlineClock, Deferred, unlessAborted, withSignals } from '../runtime/wait.ts';
 
 type Timers = Pick<Environment, 'after'>;
 
@@ -67,23 +67,6 @@ export { doubledMs };
 /** The pause after so many failures in a row: from 50 ms, doubling up to 2 s, with jitter. */
 export function backoffMs(environment: Pick<Environment, 'random'>, failureCount: number): number {
   return doubledMs(50, failureCount, 2_000) * (0.5 + environment.random() / 2);
-}
-
-/**
- * Runs `work` with a signal that fires when one of these does. Unlike `AbortSignal.any`, it lets go of them when the
- * work ends. A combined signal with listeners would stay in memory, with all that they reach, as long as its sources.
- */
-export async function withSignals<T>(
-  signals: readonly (AbortSignal | undefined)[],
-  work: (signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const controller = new AbortController();
-  const stops = signals.map(signal => onAbort(signal, () => controller.abort(signal?.reason)));
-  try {
-    return await work(controller.signal);
-  } finally {
-    for (const stop of stops) stop();
-  }
 }
 
 /**

@@ -50,6 +50,23 @@ export function untilAborted(
   return rejected;
 }
 
+/**
+ * Runs `work` with a signal that fires when one of these does. Unlike `AbortSignal.any`, it lets go of them when the
+ * work ends. A combined signal with listeners would stay in memory, with all that they reach, as long as its sources.
+ */
+export async function withSignals<T>(
+  signals: readonly (AbortSignal | undefined)[],
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const controller = new AbortController();
+  const stops = signals.map(signal => onAbort(signal, () => controller.abort(signal?.reason)));
+  try {
+    return await work(controller.signal);
+  } finally {
+    for (const stop of stops) stop();
+  }
+}
+
 /** The clock on which the deadlines of this environment run: see `Environment.running`. */
 export function deadlineClock<T>(environment: T & { readonly running?: Clock }): T | Clock {
   return environment.running ?? environment;

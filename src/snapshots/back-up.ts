@@ -1,5 +1,5 @@
 import { aborted } from '../api/calls/give-up.ts';
-import { lineageIdOf } from '../api/lifecycle/lineage.ts';
+import { lineageIdOf } from '../core/replication/lineage/lineage-tag.ts';
 import { ProblemEvent } from '../api/problem-event.ts';
 import type { RingParts } from '../api/ring-parts.ts';
 import { partsOfRings, type Tabring } from '../api/tabring.ts';

@@ -1,4 +1,4 @@
-import { lineageIdOf } from '../api/lifecycle/lineage.ts';
+import { lineageIdOf } from '../core/replication/lineage/lineage-tag.ts';
 import { RELEASE } from '../core/kernel/release.ts';
 import { parsePlace, PLACE_KEY } from '../core/peer/place.ts';
 import { readRecords } from '../core/peer/records.ts';

@@ -42,6 +42,8 @@ describe('ContactFinder', () => {
     await new ContactFinder({
       bootstrap: { findMembers: async () => [contact] },
       clock: { now: () => 0, after },
+      idleClock: { now: () => 0, after },
+      random: () => 0.5,
       ended: ended.signal,
       own: () => ({ peer }),
       onOtherRing: () => void restarts.push(keeper.isAboutToContinue),

@@ -1,3 +1,4 @@
+import { DECLARES } from '../calls/access.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import { checkFunction, checkPriority, describe, invalid } from '../arguments.ts';
 import { checkCall, giveUpAfter } from '../calls/give-up.ts';
@@ -41,7 +42,8 @@ export async function commitTransaction<T>(
   }
   const { environment } = ports;
   const patience = giveUpAfter(checkCall(options), options.signal, environment);
-  const call = { ports, patience, priority, turn: `transaction ${++transactionCount}` };
+  const turn = `transaction ${++transactionCount}`;
+  const call = { ports, patience, priority, turn, isDeclaration: DECLARES in options };
   // With `attempts: 1` the caller relies on a single run, which an outdated copy must not waste.
   let start: Start = { mayReadOwn: attempts > 1 && source === 'own copy' };
   let retries: Retries | undefined;

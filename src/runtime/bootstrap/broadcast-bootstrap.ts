@@ -30,7 +30,7 @@ export type BroadcastBootstrapConfig = TabLinksConfig &
     readonly requestTimeoutMs: number;
   };
 
-const BROADCAST_BOOTSTRAP_CONFIG: BroadcastBootstrapConfig = {
+export const BROADCAST_BOOTSTRAP_CONFIG: BroadcastBootstrapConfig = {
   linkMs: 6_000,
   answerMs: 3_000,
   incomingCountMax: 32,

@@ -3,6 +3,8 @@ import type { Candidate, Election } from './election.ts';
 import type { HeldLock, TabLocks } from './tab-locks.ts';
 import { pause, throwIfAborted, unlessAborted } from '../wait.ts';
 
+export type ElectionLocks = Pick<TabLocks, 'request' | 'requestFounder' | 'others'>;
+
 /** Pause between releasing the lock, for a page with a store or one that joins, and requesting it again. */
 const YIELD_MS = 20;
 
@@ -14,13 +16,13 @@ const YIELD_MS = 20;
  * moment before it founds, and gives way to those with a store.
  */
 export class LockElection implements Election {
-  readonly #locks: TabLocks;
+  readonly #locks: ElectionLocks;
   readonly #clock: Clock;
   readonly #collectMs: number;
   #founder: HeldLock | null = null;
   #startedAtMs = 0;
 
-  constructor(options: { locks: TabLocks; clock: Clock; collectMs: number }) {
+  constructor(options: { locks: ElectionLocks; clock: Clock; collectMs: number }) {
     this.#locks = options.locks;
     this.#clock = options.clock;
     this.#collectMs = options.collectMs;

@@ -10,6 +10,7 @@ import { Deletions } from './deletions.ts';
 import { announceForget, forgetNameOf } from './forget-notice.ts';
 import { deleteLayerStorage, storagePrefixOf } from './layer-storage.ts';
 import { noteLogout } from './logouts.ts';
+import { dropKeeper, readMarkNote } from './mark-note.ts';
 import { holdersKey } from './named-holders.ts';
 import { countPendingActions, offlineNameOf } from './offline-store.ts';
 import { clearFormer } from './own-store.ts';
@@ -48,10 +49,14 @@ export async function forgetNetwork(network: string, isForced: boolean): Promise
     // A page without Web Locks has no stores on disk.
     const failures = locks ? await deleteAll(locks, network, left) : await left.then(() => []);
 
+    const note = readMarkNote(network);
     clearFormer(network);
     clearLocalStorage(network, { mayHaveStores: failures.length > 0 });
     noteLogout(network, { isOwn: true });
     if (failures.length > 0) throw failures[0];
+
+    // If this browser was the last keeper, the next page founds the network anew.
+    if (note) await dropKeeper(network, note);
   };
   try {
     await (locks ? forgetInTurn(locks, network, forget) : forget());

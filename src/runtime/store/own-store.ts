@@ -19,6 +19,8 @@ export type OwnStoreOptions = {
   readonly kind: 'indexeddb' | 'memory' | PeerStore;
   /** Called when a store of the network cannot be opened, and another one is used. */
   readonly onPassedOver?: (error: TabringError) => void;
+  /** Called when the browser has no store of the network, for whatever reason. */
+  readonly onNoStores?: () => void;
   /** Called when the browser has deleted the network's stores while no page was using them. */
   readonly onEvicted?: (error: TabringError) => void;
 };
@@ -116,6 +118,11 @@ export class OwnStore {
     return true;
   }
 
+  /** Leaves the store in memory behind. After `letGo`, the page has that of a new peer. */
+  leaveMemory(): void {
+    this.#disk = new MemoryDisk();
+  }
+
   /** In-memory stores of former networks, whose peers only this page can run. */
   leftInMemory(): LockedStoreClaim[] {
     this.#formerDisks = this.#formerDisks.filter(({ recordCount }) => recordCount > 0);
@@ -185,6 +192,7 @@ export class OwnStore {
       // Another tab may be creating the first store, or deleting the last. So the mark must exist before and after.
       const wasMarked = hasStoreMark(network);
       const onNoStores = (): void => {
+        this.#options.onNoStores?.();
         if (wasMarked && hasStoreMark(network)) this.#options.onEvicted?.(evicted());
       };
       const claim = await claimStore({ network, former, seek, onNoStores, ...passedOver });

@@ -39,9 +39,9 @@ export class EventLoop {
     return [...this.#drivers].some(({ isImplicit }) => !isImplicit);
   }
 
-  /** Like `drive`, for work that has a timeout of its own. */
-  advance<T>(work: () => Promise<T>): Promise<T> {
-    return this.drive(work, null);
+  /** Like `drive`, for a call that is made outside it. */
+  advance<T>(work: () => Promise<T>, withinMs: number): Promise<T> {
+    return this.drive(work, withinMs, { isImplicit: true });
   }
 
   sleep(durationMs: number): Promise<void> {
@@ -54,10 +54,10 @@ export class EventLoop {
   }
 
   /** See `Simulation.drive`. */
-  drive<T>(work: () => Promise<T> | T, withinMs: number | null): Promise<T> {
+  drive<T>(work: () => Promise<T> | T, withinMs: number, { isImplicit = false } = {}): Promise<T> {
     return new Promise((resolve, reject) => {
       const driver: Driver = {
-        isImplicit: withinMs === null,
+        isImplicit,
         isDone: false,
         finish: () => {},
         fail: reject,
@@ -68,9 +68,7 @@ export class EventLoop {
       };
       this.#drivers.add(driver);
       if (!this.#isRunning) void this.#run();
-      if (withinMs !== null) {
-        this.#time.after(withinMs, () => end(() => reject(tooLong(withinMs))));
-      }
+      this.#time.after(withinMs, () => end(() => reject(tooLong(withinMs))));
       new Promise<T>(settle => settle(work())).then(
         value => end(() => resolve(value)),
         (error: unknown) => end(() => reject(error)),
@@ -144,7 +142,7 @@ export class EventLoop {
 function tooLong(withinMs: number): Error {
   return new Error(
     `simulation.drive did not finish within ${withinMs} ms of virtual time. ` +
-      'Raise withinMs, or check that it awaits no call of a crashed tab, no real timer, ' +
+      'Raise withinMs, or check that it awaits no call of a crashed tab, no join that waits for data, no real timer, ' +
       'and no real I/O outside simulation.external',
   );
 }

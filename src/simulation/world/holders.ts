@@ -74,6 +74,25 @@ export class Holders {
     return verdictOf(lineage, this.#seats(browser), browser.named).holder;
   }
 
+  /** Whether the peer's browser has last elected it, even if it does not run. */
+  isNamed({ id, profile }: SimulatedPeer): boolean {
+    return [...(this.#browsers.get(profile.browser)?.named.values() ?? [])].includes(id);
+  }
+
+  /** Notes that the tab of `adopter` is about to run this peer. False if that tab takes no part in the election. */
+  adopt(host: SimulatedPeer, adopter: PeerRun): boolean {
+    if (!this.#browserOf(adopter)) return false;
+    this.#adopters.set(host, adopter);
+    return true;
+  }
+
+  /** Another tab has taken the store of a tab that stands still, and has left it this one. */
+  onExchanged(taken: SimulatedPeer, given: SimulatedPeer): void {
+    const run = this.#suspended.get(taken);
+    if (run) this.#suspended.set(given, run);
+    this.#suspended.delete(taken);
+  }
+
   /** The other runs of the browser whose holder this run is. */
   siblingsOf(run: PeerRun): PeerRun[] {
     const runs = [...(this.#browserOf(run)?.runs ?? [])];
@@ -177,11 +196,12 @@ export class Holders {
   }
 
   #wake(run: PeerRun): void {
-    if (this.#suspended.get(run.host) !== run) return;
-    this.#suspended.delete(run.host);
-    if (!run.owner) return void this.#runs.start(run.host, null, null);
+    const [host] = [...this.#suspended].find(([, one]) => one === run) ?? [];
+    if (!host) return;
+    this.#suspended.delete(host);
+    if (!run.owner) return void this.#runs.start(host, null, null);
     run.owner.onRestart('another tab has adopted its peer');
-    this.#parts.pages.at(run.host)?.runTasks();
+    this.#parts.pages.at(host)?.runTasks();
   }
 
   #browserOf(run: PeerRun): Browser | null {

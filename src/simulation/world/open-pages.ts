@@ -25,6 +25,8 @@ export class OpenPages {
   readonly #formerHosts = new Map<SimulatedPeer, SimulatedPeer[]>();
   /** For each former peer, the one with which its page has continued. */
   readonly #successors = new Map<SimulatedPeer, SimulatedPeer>();
+  /** The last page of each tab that is down, as long as anybody has its ring. */
+  readonly #ended = new Map<SimulatedPeer, WeakRef<Page>>();
   #network: string | null = null;
   #secret: string | null = null;
 
@@ -108,11 +110,38 @@ export class OpenPages {
     page.host = to;
   }
 
+  /** The page of `own` takes the store of `other`, which no page runs. The tab that had it gets the page's empty one. */
+  exchange(own: SimulatedPeer, other: SimulatedPeer): void {
+    const page = this.#byHost.get(own);
+    const options = this.#options.get(own);
+    if (!page || !options) return;
+
+    const otherPage = this.#byHost.get(other);
+    const formerPage = otherPage ?? this.#ended.get(other)?.deref();
+    if (formerPage?.host === other) formerPage.host = own;
+    if (otherPage) this.#byHost.set(own, otherPage);
+    else this.#byHost.delete(own);
+    this.#options.set(own, this.#options.get(other) ?? options);
+
+    const formerHosts = [...page.formerHosts, ...(this.#formerHosts.get(other) ?? [])];
+    page.formerHosts.splice(0, Infinity, ...new Set(formerHosts.filter(host => host !== other)));
+    for (const hosts of this.#formerHosts.values())
+      if (hosts.includes(other)) hosts.splice(hosts.indexOf(other), 1);
+    this.#formerHosts.delete(own);
+    this.#successors.delete(other);
+    other.isSetAside = false;
+
+    this.#byHost.set(other, page);
+    this.#options.set(other, options);
+    page.host = other;
+  }
+
   /** Ends the page of the tab, if it has one. */
   end(host: SimulatedPeer): void {
     const page = this.#byHost.get(host);
     if (!page) return;
     this.#byHost.delete(host);
+    this.#ended.set(host, new WeakRef(page));
     page.end();
     for (const former of page.formerHosts) this.#world.kill(former);
     if (this.#options.get(host)?.store !== 'memory') {

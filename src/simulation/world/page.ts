@@ -30,6 +30,10 @@ export class Page {
   readonly formerHosts: SimulatedPeer[] = [];
   /** Called when the tab is closed, but not when it crashes. */
   readonly onClose = new Set<() => void>();
+  /** Called when its phone stops it. */
+  readonly onStop = new Set<() => void>();
+  /** Called when it has ended, in whatever way. */
+  readonly onEnd = new Set<() => void>();
   /** Called when its phone has stopped it, and runs it again. */
   readonly onWake = new Set<() => void>();
   /** Whether its phone has stopped it. */
@@ -39,7 +43,6 @@ export class Page {
   lifecycle: PageLifecycleListener | null = null;
   readonly #world: PageClockWorld;
   readonly #tasks: (() => void)[] = [];
-  readonly #onEnd = new Set<() => void>();
   #frozenCount = 0;
   #isOver = false;
 
@@ -109,15 +112,15 @@ export class Page {
     return new Promise((resolve, reject) => {
       const onEnd = (): void => resolve(undefined);
       if (this.#isOver) onEnd();
-      else this.#onEnd.add(onEnd);
-      void promise.then(resolve, reject).then(() => this.#onEnd.delete(onEnd));
+      else this.onEnd.add(onEnd);
+      void promise.then(resolve, reject).then(() => this.onEnd.delete(onEnd));
     });
   }
 
   end(): void {
     this.#isOver = true;
     this.#tasks.length = 0;
-    for (const onEnd of this.#onEnd) onEnd();
+    for (const onEnd of this.onEnd) onEnd();
     this.#world.loop.wake();
   }
 

@@ -47,7 +47,7 @@ export class PeerRuns {
       network,
       random: sim.random,
       signaling,
-      isMarked: () => signaling.isMarked(pages.network),
+      isReserved: () => signaling.isReserved(pages.network),
       terms: () => sim.terms,
       hasManyFounders: options.hasManyFounders ?? false,
       hasOneNetwork: options.hasOneNetwork ?? false,
@@ -57,15 +57,11 @@ export class PeerRuns {
       command: (run, command) => this.steps.step(run, { type: 'command', command }),
       open: (a, b) => this.steps.open(a, b, null),
       needsTunnel: (a, b) => this.steps.tunnels.areNeeded(a, b),
-      restart: run => {
-        const why = 'no peer of the ring answers';
-        if (run.owner) run.owner.onOtherRing(why);
-        else this.#restartRun(run, why);
-      },
+      restart: run => this.#restartRun(run, 'no peer of the ring answers'),
     });
   }
 
-  /** Starts a run of the peer, which then looks for members. */
+  /** Starts a run of the peer. Without an owner, it then looks for members. */
   start(host: SimulatedPeer, position: Id | null, owner: RunOwner | null): PeerRun {
     const { sim, options, time, clocks } = this.#parts;
     const { layout, writeMsMax = 4 } = options;
@@ -136,7 +132,7 @@ export class PeerRuns {
     for (const listener of sim.onUp) listener(host, damaged);
     this.steps.carryOut(run, peer.start());
     this.holders.onStart(run);
-    this.contacts.enter(run, position ?? peer.formerPlace?.position ?? null);
+    if (!owner) this.contacts.enter(run, position ?? peer.formerPlace?.position ?? null);
     return run;
   }
 
@@ -266,15 +262,11 @@ export class PeerRuns {
       case 'ring.joined':
         return this.holders.onChanged(run);
       case 'ring.joinFailed':
-        return this.#parts.time.after(200, () => {
-          if (!run.isOver) this.contacts.enter(run, run.peer.formerPlace?.position ?? null);
-        });
       case 'ring.isolated':
-        return this.contacts.onIsolated(run);
+      case 'ring.probe':
+        return run.owner ? undefined : this.#findContacts(run, event);
       case 'detector.suspect':
         return this.#onSuspect(run, event.peer);
-      case 'ring.probe':
-        return this.contacts.onProbe(run, event.peers);
       case 'lineage.over':
         return this.byId.get(run.id)?.disk.whenDurable(() => {
           if (!run.owner) this.sayGoodbye(run.host);
@@ -285,6 +277,36 @@ export class PeerRuns {
       default:
         return;
     }
+  }
+
+  /** Does for a peer without a session what `Entry` and `ContactFinder` do for a page's own. */
+  #findContacts(run: PeerRun, event: PeerEvent): void {
+    if (event.type === 'ring.isolated') return this.contacts.onIsolated(run);
+    if (event.type === 'ring.probe') return this.contacts.onProbe(run, event.peers);
+
+    this.#parts.time.after(200, () => {
+      if (!run.isOver) this.contacts.enter(run, run.peer.formerPlace?.position ?? null);
+    });
+  }
+
+  /** Runs a placed peer in the tab of `own`, which has no place yet. It founds its ring again. */
+  bringBack(host: SimulatedPeer, own: PeerRun): PeerRun {
+    const isAdopted = !host.isSetAside && this.holders.adopt(host, own);
+    const run = this.start(host, null, null);
+    if (run.peer.ring.state.standing === 'idle')
+      this.contacts.found(run, run.peer.formerPlace?.position ?? null);
+
+    // Without a holder, a peer of a closed tab hands its cells over.
+    if (!isAdopted && !host.isSetAside)
+      this.#parts.time.after(ADOPTION_MS, () => this.#leaveOnceThere(host));
+    return run;
+  }
+
+  /** The members that are in no page. */
+  get bareMembers(): PeerRun[] {
+    const isBare = ({ owner, host }: PeerRun): boolean =>
+      !owner && !host.isSetAside && !this.holders.isAdopted(host);
+    return this.steps.members.values.filter(isBare);
   }
 
   /** All tabs of a browser share its tenure. */

@@ -35,7 +35,6 @@ export class Phones {
 
   /** The page has ended. Its tab may load another one, which is visible. */
   forget(page: Page): void {
-    this.#parts.signaling.onLost(page.host.id);
     this.#locked.delete(page);
     this.#parts.network.stopped.delete(page);
   }
@@ -43,7 +42,7 @@ export class Phones {
   #stop(page: Page): void {
     const runs = this.#runsIn(page);
     page.isStopped = true;
-    this.#parts.signaling.onLost(page.host.id);
+    for (const listener of page.onStop) listener();
     this.#parts.network.stopped.set(page, [page.host.id, ...runs.map(({ id }) => id)]);
     for (const run of runs) run.pausedUntilMs = Infinity;
     this.#runs.steps.links.refresh(this.#runs.byId.values());

@@ -1,5 +1,9 @@
 import type { CheckedOptions } from '../../api/options.ts';
-import { closedNetwork, closedNetworkFrom } from '../../runtime/closed-network.ts';
+import {
+  closedNetwork,
+  closedNetworkFrom,
+  type ClosedNetwork,
+} from '../../runtime/closed-network.ts';
 import type { TabKeys } from '../../runtime/secrets/change-secret.ts';
 import { parseSecret } from '../../runtime/secrets/generated-secret.ts';
 import { secretChanged, standingOf, type KeyMemory } from '../../runtime/secrets/key-memory.ts';
@@ -9,6 +13,10 @@ import { never, type Page } from './page.ts';
 
 /** A simulation has one network, so its first secret skips the costly derivation. */
 const FIRST = closedNetworkFrom(new Uint8Array(32));
+
+export function isFirstSecret({ keyId }: ClosedNetwork): boolean {
+  return keyId === FIRST.keyId;
+}
 
 /** The keys of a simulated page. Rejects unless its secret may open the stores of its browser. */
 export async function keysOf(

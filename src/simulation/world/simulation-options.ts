@@ -37,13 +37,13 @@ export type SimulationOptions = {
    */
   readonly processors?: ProcessorOptions;
   /**
-   * Lets each part of a partitioned network found its own ring, as happens when founders cannot reach each other.
-   * Otherwise newcomers that reach no member wait.
+   * Lets the bare peers in each part of a partitioned network found their own ring. Otherwise newcomers that reach no
+   * member wait. Tabs of `join` follow their option `mayFound`.
    */
   readonly hasManyFounders?: boolean;
   /**
-   * Makes a newcomer wait while all other peers are down with their stores, for checks that know one network only.
-   * Otherwise it founds another one, as a tab of another browser does.
+   * Makes a new bare peer wait while all others are down with their stores, as a tab of `join` does. Otherwise it founds
+   * another network.
    */
   readonly hasOneNetwork?: boolean;
   /**

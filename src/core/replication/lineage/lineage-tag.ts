@@ -22,6 +22,11 @@ export function nameOf({ foundedAtMs, id }: Lineage): string {
   return `${foundedAtMs}/${id}`;
 }
 
+/** The same for the lineage of these terms. */
+export function lineageIdOf(terms: Pick<RingTerms, 'foundedAtMs' | 'founder'>): string {
+  return nameOf(lineageOf(terms));
+}
+
 /** The fraction of a millisecond in the date of a continuation that has bases. Peers of all releases pass the date on. */
 export const WITH_BASES = 0.25;
 

@@ -135,10 +135,14 @@ export class SignalingServer {
     void closed.reached.then(onAbort(signal, close));
     await ready;
 
+    // An address has no data. Without this claim, the server would take the gateway for a tab of 0.9.0, and set a mark.
+    const mark = { keeper: page.id, lineage: '-', isOnDisk: false, data: 'none' } as const;
     const ask = (action: 'register' | 'find', failed: readonly string[]) =>
-      this.#rendezvous.ask({ action }, { ...page, failed }, signal).catch((error: unknown) => {
-        throw error instanceof NotConnected ? lost('has closed the websocket') : error;
-      });
+      this.#rendezvous
+        .ask({ action, failed, ...(action === 'register' && { mark }) }, page, signal)
+        .catch((error: unknown) => {
+          throw error instanceof NotConnected ? lost('has closed the websocket') : error;
+        });
     return {
       closed: closed.reached,
       send: (dst, message) => write({ ...message, dst }),
@@ -161,7 +165,7 @@ export class SignalingServer {
 
   /** When a process has returned, the proxy sends clients to it. A gateway on its substitute must follow them. */
   #checkRoute(page: { id: string; token: string }, close: () => void, signal: AbortSignal): void {
-    this.#rendezvous.ask({ action: 'find' }, { ...page, failed: [] }, signal).catch(error => {
+    this.#rendezvous.ask({ action: 'find' }, page, signal).catch(error => {
       if (error instanceof NotConnected) close(); // After any other failure, the next check asks again.
     });
   }
