@@ -61,7 +61,7 @@ export class Network {
   readonly #blocked = new Map<PeerId, Set<PeerId>>();
   #sides: Map<PeerId, number> | null = null;
   #sideCount = 0;
-  /** The part with the peers that are in no group; null if there are none. */
+  /** The part with the peers that are in no group, or else an empty group; null if there is neither. */
   #restSide: number | null = null;
 
   constructor(options: SimulatedNetwork, seed: number) {
@@ -94,7 +94,8 @@ export class Network {
     const sides = new Map<PeerId, number>();
     groups.forEach((group, side) => group.forEach(peer => sides.set(peer, side)));
     this.#sideCount = groups.length;
-    this.#restSide = null;
+    const emptySide = groups.findIndex(group => group.length === 0);
+    this.#restSide = emptySide < 0 ? null : emptySide;
     for (const peer of all) {
       if (sides.has(peer)) continue;
       sides.set(peer, groups.length);

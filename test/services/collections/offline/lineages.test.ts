@@ -43,6 +43,7 @@ describe('the outbox in several lineages', () => {
       const [browser, guest] = await household.open('ann', { role: 'guest' });
       await commitUnnoticed(household, browser, guest);
       sim.close(host);
+      sim.abandon(sim.tabOf(guest)); // The browser has lost the peer's store, but not the outbox.
       const ann = openApp(await browser.open(undefined, AFRESH));
       const { committed } = ann.calls.append({ who: 'ann', token: 'next' });
       await household.until(() => ann.outbox.state.status === 'other-network');
@@ -60,6 +61,7 @@ describe('the outbox in several lineages', () => {
       const [browser, guest] = await household.open('ann', { role: 'guest' });
       await commitUnnoticed(household, browser, guest);
       household.sim.close(host);
+      household.sim.abandon(household.sim.tabOf(guest));
       const ann = openApp(await browser.open(undefined, AFRESH));
       const { committed } = ann.calls.append({ who: 'ann', token: 'next' });
       await household.until(() => ann.outbox.state.status === 'other-network');
