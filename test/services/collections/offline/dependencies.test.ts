@@ -185,7 +185,12 @@ describe('an offline edit', () => {
       await ann.seats.put({ id: 7, name: 'Ann' });
       await ann.seats.update(7, { meal: 'beans' });
       await reconnect();
-      expect(await bob.get(7)).to.deep.equal({ id: 7, name: 'Ann', meal: 'beans' });
+      // She has not seen his row, so her put replaces it only when she insists.
+      expect([ann.codes(), await bob.get(7)]).to.deep.equal([['changed'], THEIRS]);
+      await ann.box.retry(ann.box.state.rejected[0]!.id);
+      await ann.seats.update(7, { name: 'Anna' });
+      await reconnect();
+      expect(await bob.get(7)).to.deep.equal({ id: 7, name: 'Anna', meal: 'beans' });
     }));
 
   it('is independent if it would create the row that it reads', () =>
@@ -319,13 +324,13 @@ describe('an offline edit', () => {
     const applies = kind === 'with another seat';
     it(`${applies ? 'applies' : 'does not apply'} to the row that an action has found instead of creating it ${kind}`, () =>
       offline([], async ({ browser, ann, bob, reconnect }) => {
-        await bob.insert(THEIRS);
+        await bob.insert({ id: 7, name: 'Bob' }); // A meal of his would be a conflict.
         await ann.calls.provide(kind).saved;
         const later = appOf(await browser.open(ann.ring));
         await later.seats.update(7, { meal: 'beans' });
         await reconnect(later);
         const outcome = [later.codes(), (await bob.get(7))?.meal];
-        expect(outcome).to.deep.equal(applies ? [[], 'beans'] : [[DEPENDS], 'fish']);
+        expect(outcome).to.deep.equal(applies ? [[], 'beans'] : [[DEPENDS], undefined]);
       }));
   }
 

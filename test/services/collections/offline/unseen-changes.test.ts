@@ -318,6 +318,31 @@ describe('an offline write', () => {
       expect(await bob.cards.get('a')).to.include({ colour: 'blue', size: 1 });
     }));
 
+  it('follows what its tab has just read from the network, or written in a transaction', () =>
+    Household.withHost(async (household, host) => {
+      const bob = open(host);
+      await bob.cards.insert(CARD);
+      const [, ring] = await household.open('ann');
+      const { cards } = open(ring, { offline: true });
+      await cards.localRows();
+
+      const steps: ((size: number) => Promise<unknown>)[] = [
+        size => ring.transaction(tx => cards.in(tx).update('a', { size })),
+        size => cards.update('a', row => ({ ...row, size })),
+        size => bob.cards.update('a', { size }).then(() => cards.get('a')),
+        size =>
+          bob.cards
+            .update('a', { size })
+            .then(() => cards.get('a', { consistency: 'linearizable' })),
+      ];
+      for (const [at, step] of steps.entries()) {
+        await step(at);
+        await Promise.all([cards.update('a', { list: `${at}` }), cards.update('a', { size: 100 })]);
+        await outbox(ring).flush();
+        expect(outbox(ring).state.rejected, `step ${at}`).to.deep.equal([]);
+      }
+    }));
+
   it('commits as before if 0.9.0 has saved it', () =>
     Household.withHost(async (household, host) => {
       const bob = open(host);

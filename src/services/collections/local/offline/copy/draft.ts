@@ -160,9 +160,7 @@ export class DraftRun {
   /** Has the rows that the action has written read from the ring again. */
   suspectRows(): void {
     for (const { context, id } of this.#changes) {
-      const table = this.#tables.get(context.name);
-      table?.ring.suspect([rowKey(id)]);
-      table?.outdated.delete(rowKey(id));
+      this.#tables.get(context.name)?.suspect(rowKey(id));
     }
   }
 
