@@ -94,6 +94,19 @@ describe('compact placement', () => {
       { network: { latency: { type: 'uniform', minMs: 48, maxMs: 52 } } },
     ));
 
+  it('lets the senior take back at once the cell that it has just passed to an owner that leaves', () =>
+    meet(async m => {
+      await m.begin('ABCD');
+      m.sim.close(m.of('D'));
+      await m.expect('A:AAABBC');
+      await m.expect('A:AABBCC');
+
+      m.sim.close(m.of('C'));
+      await m.sim.sleep(600);
+      m.sim.close(m.of('B'));
+      await m.expectData('A');
+    }));
+
   it('lets the next owner take over when the senior leaves, and restores the senior after a reload', () =>
     meet(async m => {
       await m.begin('ABCDEFG');
