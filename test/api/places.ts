@@ -22,7 +22,7 @@ export type Scene = {
   readonly tripsOf: (call: () => Promise<unknown>) => Promise<number>;
 };
 
-/** Runs a test among five browsers: four owners, and one with a standby copy. */
+/** Runs a test among seven browsers: six owners, and one with a standby copy. */
 export function inPlace(
   place: Place,
   test: (scene: Scene) => Promise<void>,
@@ -32,16 +32,16 @@ export function inPlace(
   const { sim } = world;
   const run = async (): Promise<void> => {
     const rings: Tabring[] = [];
-    while (rings.length < 5) {
+    while (rings.length < 7) {
       rings.push(await sim.join(JOIN, { browser: `browser ${rings.length}` }));
       await sim.sleep(300);
     }
-    const number = place.endsWith('owner') ? 2 : 4;
+    const number = place.endsWith('owner') ? 2 : 6;
     const holder = rings[number]!;
     const isSibling = place.startsWith('sibling');
     const ring = isSibling ? await sim.join(JOIN, { browser: `browser ${number}` }) : holder;
     await untilWhole(sim);
-    const settle = () => (number === 4 ? untilCurrent(world, holder) : sim.sleep(500));
+    const settle = () => (number === 6 ? untilCurrent(world, holder) : sim.sleep(500));
     const tripsOf = async (call: () => Promise<unknown>): Promise<number> => {
       const startMs = sim.nowMs;
       await call();

@@ -12,7 +12,7 @@ import {
 const LOCAL = { consistency: 'local' } as const;
 
 /** All cells of the four slots. */
-const CELL_COUNT = 16;
+const CELL_COUNT = 24;
 
 class Browsers extends World {
   /** Opens a tab, and lets its cells arrive. */
@@ -127,7 +127,9 @@ describe("the holder of a browser's cells (simulated)", () => {
   it('is the only peer of its browser with a standby copy, which its siblings read', () =>
     simulate(async world => {
       const owners: Tabring[] = [];
-      for (const browser of ['bob', 'cy', 'di', 'ed']) owners.push(await world.open(browser));
+      for (const browser of ['bob', 'cy', 'di', 'ed', 'fay', 'gus']) {
+        owners.push(await world.open(browser));
+      }
       await owners[0]!.put('key', 1);
       await owners[0]!.partition('rows').put('row', 2);
       const [first, second] = [await world.open('ann'), await world.open('ann', CONTINUING)];

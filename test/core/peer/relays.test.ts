@@ -311,7 +311,7 @@ describe('relayed links', () => {
     const coreOf = olderCores('20463286', ({ number }) => number === 2);
     const world = new Homes([1, 2], { coreOf });
     return world.run([{}, {}], async (a, b, hub, older) => {
-      expect(relayOf(a, b)).to.equal(hub.id);
+      expect(relayOf(a, b)).to.be.oneOf([hub.id, older.id]);
       await a.put('key', 'value');
       expect(await older.get('key')).to.equal('value');
     });

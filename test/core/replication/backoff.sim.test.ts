@@ -32,7 +32,14 @@ function play(
   story: (story: Story) => Promise<void>,
 ): Promise<void> {
   const { leavingCount = 3, ...ofRings } = options;
-  const defaults = { slotCount: 128, network: NETWORK, settleMs: 30_000, withinMs: 20 * MINUTE_MS };
+  // Three of four owners leave, so that a small ring still has tabs without a cell.
+  const defaults = {
+    degree: 4,
+    slotCount: 128,
+    network: NETWORK,
+    settleMs: 30_000,
+    withinMs: 20 * MINUTE_MS,
+  };
 
   return withRings({ ...defaults, ...ofRings }, async (rings, sim) => {
     await rings[0].put(KEY, 'first');

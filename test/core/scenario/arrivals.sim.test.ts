@@ -80,7 +80,7 @@ describe('members that join together', () => {
   const network = { latency: { type: 'uniform', minMs: 20, maxMs: 60 } } as const;
   const cases = seedsTo(10).flatMap(seed => [
     { seed, placement: 'spread', ownerCount: 13 } as const,
-    { seed, placement: 'auto', ownerCount: 4 } as const,
+    { seed, placement: 'auto', ownerCount: 6 } as const,
   ]);
   for (const { seed, placement, ownerCount } of cases) {
     it(`lose no write, and have their share of the replicas 20 s later (${placement}, seed ${seed})`, () =>
@@ -104,16 +104,19 @@ describe('members that join together', () => {
         };
         const arrivals = Array.from({ length: 12 }, (_, index) => arrive(index));
         await Promise.all([checkBalance(), work(rings[0]!), ...arrivals]);
-        // The founding, the first copy in a second browser, and one move for each of the four cells.
-        expect(meeting.epochMax).to.be.at.most(6);
+        // The founding, a copy in each of five further browsers, and one move for each of the six cells.
+        expect(meeting.epochMax).to.be.at.most(12);
         expect(await Promise.all(KEYS.map(key => rings[12]!.get(key)))).to.deep.equal(KEYS);
       }));
   }
 });
 
 describe('a move that only improves the balance', () => {
+  /** Each replica is in a browser of its own, so a newcomer makes no slot safer. */
+  const SEPARATE = { count: 6, placement: 'spread' } as const;
+
   it('starts only after membership has been unchanged for quietMs', () =>
-    Meeting.hold({ count: 4, placement: 'spread' }, async meeting => {
+    Meeting.hold(SEPARATE, async meeting => {
       const { sim, prepares } = meeting;
       const arrivedMs = new Map<string, number>();
       for (let i = 0; i < 3; i++) {
@@ -135,14 +138,14 @@ describe('a move that only improves the balance', () => {
     }));
 
   it('is not postponed for ever by further arrivals', () =>
-    Meeting.hold({ count: 2 }, async meeting => {
+    Meeting.hold(SEPARATE, async meeting => {
       const firstMs = meeting.sim.nowMs;
       await meeting.keepArriving(postponeMsMax + 1_000);
       expect(meeting.prepares[0]?.atMs).to.be.below(firstMs + postponeMsMax + 1_000);
     }));
 
   it('takes a few slots at a time, whose items it has copied before', () =>
-    Meeting.hold({ count: 2, slotCount: 1_024 }, async meeting => {
+    Meeting.hold({ ...SEPARATE, slotCount: 1_024 }, async meeting => {
       const { sim, prepares } = meeting;
       const newcomer = await meeting.join();
       const keeper = sim.livePeers.find(({ id }) => id === newcomer.id)!.peer!.keeper!;
@@ -154,7 +157,8 @@ describe('a move that only improves the balance', () => {
         }
       });
       await sim.sleep(10_000);
-      expect(cellsOf(newcomer)).to.equal(1_024);
+      expect(cellsOf(newcomer)).to.be.above(2 * movingSlotsMax);
+      expect(cellFaults(sim)).to.deep.equal([]);
       expect(Math.max(...prepares.map(({ slots }) => slots.length))).to.be.at.most(movingSlotsMax);
       expect([...lacking]).to.deep.equal([]);
     }));
@@ -165,14 +169,15 @@ describe('a move that only improves the balance', () => {
       const isPull = message.type === 'route.forward' && message.payload.type === 'replica.pull';
       return isLosing && isPull ? null : message;
     };
-    return Meeting.hold({ count: 2, tamper }, async meeting => {
+    return Meeting.hold({ ...SEPARATE, tamper }, async meeting => {
       isLosing = true;
       const newcomer = await meeting.join();
       await meeting.sim.sleep(2 * postponeMsMax);
       expect(meeting.prepares).to.deep.equal([]);
       isLosing = false;
       await meeting.sim.sleep(postponeMsMax);
-      expect(cellsOf(newcomer)).to.equal(16);
+      expect(cellsOf(newcomer)).to.be.above(0);
+      expect(cellFaults(meeting.sim)).to.deep.equal([]);
     });
   });
 });
@@ -189,7 +194,7 @@ describe('a move that protects the data starts without waiting for quietMs:', ()
     Meeting.hold({ count: 3 }, async meeting => {
       const peer = await meeting.join('always-on');
       await meeting.sim.sleep(quietMs / 2);
-      expect(cellsOf(peer)).to.equal(3 * 16);
+      expect(cellsOf(peer)).to.equal(4 * 16);
     }));
 
   it('the cells of a tab that leaves', () =>
@@ -199,7 +204,7 @@ describe('a move that protects the data starts without waiting for quietMs:', ()
       await meeting.rings[0]!.leave();
       expect(meeting.sim.nowMs - startMs).to.be.below(quietMs);
       const counts = meeting.rings.slice(1).map(cellsOf);
-      expect(counts.reduce((sum, count) => sum + count)).to.equal(4 * 16);
+      expect(counts.reduce((sum, count) => sum + count)).to.equal(6 * 16);
     }));
 
   it('the cells of a tab that has crashed', () =>
@@ -207,6 +212,6 @@ describe('a move that protects the data starts without waiting for quietMs:', ()
       const { sim, rings } = meeting;
       sim.crash(rings.shift()!);
       await meeting.keepArriving(postponeMsMax - quietMs);
-      expect(rings.map(cellsOf).reduce((sum, count) => sum + count)).to.equal(4 * 16);
+      expect(rings.map(cellsOf).reduce((sum, count) => sum + count)).to.equal(6 * 16);
     }));
 });

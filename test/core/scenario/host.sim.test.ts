@@ -16,7 +16,7 @@ function inLesson(
     for (let i = 0; i < pupilCount; i++) lesson.pupils.push(await sim.join({ network: 'school' }));
     await lesson.holder.put('page', 1);
     await sim.sleep(20_000);
-    expect(lesson.holder.snapshot().replicas.activeCells, "the host's half").to.equal(32);
+    expect(lesson.holder.snapshot().replicas.activeCells, "the host's half").to.equal(48);
     await test(lesson);
   });
 }

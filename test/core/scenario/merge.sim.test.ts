@@ -20,7 +20,8 @@ const MERGE_MS = 30_000;
 function ring(count: number, seed: number, merge: { isAutomatic?: boolean; fanOut?: number } = {}) {
   // A large ring spends most of its growth on the upkeep of the peers that are already there.
   const intervalMs = count > 100 && !isLong ? 25 : 100;
-  const sim = addPeers(overlay({ seed, config: { merge } }), count, intervalMs);
+  // The degree decides the positions, for which the tests count their steps.
+  const sim = addPeers(overlay({ seed, degree: 4, config: { merge } }), count, intervalMs);
   settle(sim);
   return sim;
 }
@@ -284,7 +285,12 @@ describe('links that work in one direction only', () => {
   for (const seed of seedsTo(5)) {
     it(`cause no overlapping ranges, and the ring heals once they work again (seed ${seed})`, () => {
       // Every second seed has no relays, so that a branch forms.
-      const sim = addPeers(overlay({ seed, config: { hasRelays: seed % 2 === 0 } }), 16, 100);
+      // The degree decides the positions, for which the tests count their steps.
+      const sim = addPeers(
+        overlay({ seed, degree: 4, config: { hasRelays: seed % 2 === 0 } }),
+        16,
+        100,
+      );
       settle(sim);
       let most = 0;
       sim.onStep.push(() => (most = Math.max(most, overlaps(sim).length)));

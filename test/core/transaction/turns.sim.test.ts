@@ -196,9 +196,9 @@ describe('turns', () => {
   };
   for (const [how, stop] of Object.entries(STOPS)) {
     it(`end a second after their tab ${how}`, () =>
-      withRings({ count: 5, ...FAR }, async (rings, sim) => {
-        await takeTurn(rings[4]!, rings[0], () => sim.sleep(9_000));
-        stop(sim, rings[4]!);
+      withRings({ count: 7, ...FAR }, async (rings, sim) => {
+        await takeTurn(rings[6]!, rings[0], () => sim.sleep(9_000));
+        stop(sim, rings[6]!);
         assert.ok((await timed(sim, add(rings[0]))) < 1_000 + 4 * TRIP_MS);
       }));
   }

@@ -1,63 +1,38 @@
 import { mutantsOf, type Area } from './mutant.ts';
 
-/** How a crowd is recognized, and how it places and repairs its cells. */
+/** How a crowd places and repairs its cells. */
 export const turnoverArea: Area = {
   name: 'turnover',
   tests: [
     'test/core/ring/crowd-cards.test.ts',
     'test/core/scenario/crowd-placement.sim.test.ts',
-    'test/api/crowd-warning.sim.test.ts',
+    'test/core/scenario/compact.sim.test.ts',
   ],
   mutants: mutantsOf({
-    'src/api/monitoring/crowd-warning.ts': {
-      'crowd-warns-again': {
-        source: `warnedNetworks.add(this.#network);`,
-        replacement: ``,
-        why: 'The console fills with the same warning.',
-      },
-      'crowd-with-six-replicas-warns': {
-        source: `degree >= CROWD_DEGREE`,
-        replacement: `degree > CROWD_DEGREE`,
-        why: 'A network is told to use the remedy that it has.',
+    'src/core/ring/crowd.ts': {
+      'phones-make-a-crowd': {
+        source: ` && !isPhone;`,
+        replacement: `;`,
+        why: 'A teacher is blocked when the phones of the class leave together.',
       },
     },
-    'src/core/replication/views/turnover.ts': {
-      'one-replacement-makes-a-crowd': {
-        source: `this.#lastReplacementMs + CROWD_MS`,
-        replacement: `nowMs + CROWD_MS`,
-        why: 'A meeting with one latecomer loses the half of its senior.',
-      },
-      'crowd-ends-with-its-witness': {
-        source: `this.#hearsayUntilMs ??= nowMs + HEARSAY_MS;`,
-        replacement: `this.#hearsayUntilMs = null;`,
-        why: 'When the oldest owner leaves, the next one takes half of the cells.',
-      },
-      'hearsay-never-ends': {
-        source: `this.#hearsayUntilMs ??= `,
-        replacement: `this.#hearsayUntilMs = `,
-        why: 'A network that was a crowd once stays one.',
-      },
-      'counts-an-owner-that-is-back': {
-        source: `if (!doubts.has(peer)) this.#lost.delete(peer);`,
+    'src/core/replication/views/steward.ts': {
+      'contests-a-cell-of-a-lost-owner': {
+        source: `if (known.view.owners.some(isLost)) return false;`,
         replacement: ``,
-        why: 'Reloads make a meeting look like a crowd.',
+        why: 'The senior waits before it takes its half back, and the next goodbye blocks it.',
       },
     },
     'src/core/replication/views/departures.ts': {
       'keeps-half-in-a-crowd': {
-        source: `if (this.#roster.isCrowd && !this.#isDispersing(nowMs)) return false;`,
+        source: ` || otherCount - lostCount > 1`,
         replacement: ``,
         why: 'The crash of the senior blocks a crowd after each departure.',
       },
       'dispersing-crowd-keeps-no-half': {
-        source: ` && !this.#isDispersing(nowMs)`,
-        replacement: ``,
+        source: `otherCount - lostCount > 1`,
+        replacement: `otherCount > 2`,
         why: 'The oldest member is blocked when the last laptops of a crowd close together.',
-      },
-      'any-departure-extends-the-half': {
-        source: `isEnding ? Math.max(...timesMs) : Math.min(...timesMs)`,
-        replacement: `Math.max(...timesMs)`,
-        why: 'Among many people the senior keeps half for minutes.',
       },
       'crowd-waits-for-the-host': {
         source: ` || this.#census.isWrittenOff(owner);`,
@@ -93,7 +68,7 @@ export const turnoverArea: Area = {
     },
     'src/core/replication/views/balance.ts': {
       'crowd-waits-for-quiet': {
-        source: `(rules.isCrowd || browserCount(before) === 1)`,
+        source: `browserCount(after) > browserCount(before)`,
         replacement: `browserCount(before) === 1`,
         why: 'Two cells stay in one browser while people keep arriving.',
       },
@@ -104,10 +79,10 @@ export const turnoverArea: Area = {
       },
     },
     'src/core/ring/placement-choice.ts': {
-      'crowd-spreads-like-a-meeting': {
-        source: `(isCrowd ? CROWD_COMPACTS_BELOW : 0.5)`,
-        replacement: `0.5`,
-        why: 'A large crowd stays spread, and each group of owners can lose its majority by itself.',
+      'trusts-a-tally-for-another-peer': {
+        source: `tally.oldest !== whole.oldest`,
+        replacement: `false`,
+        why: 'Each arrival makes a large network ask for compact placement.',
       },
     },
     'src/core/ring/shortlist.ts': {
@@ -119,7 +94,7 @@ export const turnoverArea: Area = {
     },
     'src/core/replication/views/owner-links.ts': {
       'spread-crowd-has-no-owner-links': {
-        source: `isSpreadCrowd ? linked : listed`,
+        source: `isCompact ? listed : linked`,
         replacement: `listed`,
         why: 'No owner hears the goodbyes of the others, so two closed tabs block a slot.',
       },

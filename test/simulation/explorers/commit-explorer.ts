@@ -106,7 +106,7 @@ function runCommit(
   sim.call(manager, { type: 'commit', items, attempt: 0 }, answer => (result = answer));
   sim.runUntil(() => transactionFaults(sim).length > 0, 100);
   const isOver = (): boolean =>
-    sim.liveCount === hosts.length &&
+    sim.memberCount === hosts.length &&
     transactionFaults(sim).length === 0 &&
     replicaFaults(sim).length === 0;
   if (!crash) sim.runUntil(isOver, COMMIT_MS);

@@ -197,8 +197,9 @@ class TurnoverStorm extends Storm {
     await this.sim.sleep(SETTLE_MS);
     const before = epochs();
     await this.sim.sleep(REST_MS);
-    if (epochs() !== before)
+    if (epochs() !== before) {
       this.report(`the views change at rest: epochs ${before}, then ${epochs()}`);
+    }
   }
 
   /** Everybody who is left appends to all lists, which also shows the checker their final state. */

@@ -35,8 +35,8 @@ describe('observations that catch up together (simulated)', () => {
     }));
 
   it('do not read a large range that differs only by a notification in flight', () =>
-    withRings({ count: 5, network: NETWORK, hasCodec: true }, async (rings, sim) => {
-      const ring = rings[4]!;
+    withRings({ count: 7, network: NETWORK, hasCodec: true }, async (rings, sim) => {
+      const ring = rings[6]!;
       await Promise.all(
         Array.from({ length: 40 }, (_, i) => ring.partition('run 7').put(`${i}`, 0)),
       );

@@ -16,12 +16,12 @@ type Account = { readonly balance: number; readonly padding: string };
 
 export type Meeting = { readonly world: World; readonly rings: Tabring[]; readonly last: Tabring };
 
-/** Members that have joined one after the other. The last one is no owner, and has a current copy. */
+/** Members that have joined one after the other. The first four are the owners, and the last one has a current copy. */
 export function meet(
   { count = 5, ...options }: WorldOptions & { readonly count?: number },
   test: (meeting: Meeting) => Promise<void>,
 ): Promise<void> {
-  const world = new World(options);
+  const world = new World({ degree: 4, ...options });
   const run = async (): Promise<void> => {
     const rings: Tabring[] = [];
     while (rings.length < count) {

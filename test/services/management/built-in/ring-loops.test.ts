@@ -16,7 +16,8 @@ import { runStorm } from './storm.ts';
 describe('the balance loop in spread placement', () => {
   it('evens out a crowded ring without a failed write', () => {
     const world = new ManagedTabs(
-      { seed: 1 },
+      // Only more tabs than replicas can be uneven.
+      { seed: 1, degree: 4 },
       { balance: { mode: 'off', bytesMin: 1_000, quietMs: 0 } },
       SPREAD,
     );
@@ -42,7 +43,12 @@ describe('the balance loop in spread placement', () => {
 
 describe('the reliability loop in spread placement', () => {
   it('makes a pausing tab a guest, and lets it return when it is calm', () => {
-    const world = new ManagedTabs({ seed: 1 }, { reliability: { returnMs: 10_000 } }, SPREAD);
+    // A tab can be spared only among more tabs than replicas.
+    const world = new ManagedTabs(
+      { seed: 1, degree: 4 },
+      { reliability: { returnMs: 10_000 } },
+      SPREAD,
+    );
     return world.run(async () => {
       const tabs = await world.openAll(5);
       world.hurry();
