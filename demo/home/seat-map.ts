@@ -21,6 +21,9 @@ export class SeatMap {
     this.#buttons = Array.from({ length: SEAT_COUNT }, (_, index) => {
       const button = document.createElement('button');
       button.textContent = String(index + 1);
+      // A tab that waits for the data must not show a booked seat as free.
+      button.ariaLabel = `Seat ${index + 1}, not known yet`;
+      button.ariaDisabled = 'true';
       button.tabIndex = index === 0 ? 0 : -1;
       button.addEventListener('click', () => onPress(index + 1));
       button.addEventListener('focus', () => this.#onFocus(button));
@@ -29,7 +32,6 @@ export class SeatMap {
     });
 
     container.replaceChildren(...this.#buttons);
-    this.show([]);
   }
 
   get freeSeats(): number[] {
@@ -48,6 +50,7 @@ export class SeatMap {
       const seat = this.#booked.get(index + 1);
       const label = `Seat ${index + 1}, ${seat ? `booked by ${seat.name}` : 'free'}`;
       button.ariaLabel = label;
+      button.ariaDisabled = null;
       button.title = label;
       button.classList.toggle('booked', seat !== undefined);
       button.style.setProperty(

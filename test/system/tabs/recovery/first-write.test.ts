@@ -90,6 +90,7 @@ describe('a network with default options', { concurrency: 2 }, () => {
       const { page } = await visits.browser.openTab(path, bob);
       await warned;
       await page.locator('ring-status').getByText('One browser has the data.').waitFor();
+      assert.equal(await page.getByRole('button', { name: /^Seat \d+, free/ }).count(), 0);
       await assertAccessible(page, 'while it waits');
 
       await visits.night();
