@@ -11,7 +11,7 @@ import {
 import { useSnapshot } from './use-snapshot.ts';
 
 /**
- * The first rows of a query; renders again when they change. The query may be created on each render. Pass null
+ * The rows of a query, or its first `size` ones; renders again when they change. The query may be created on each render. Pass null
  * while there is no ring.
  *
  * @example

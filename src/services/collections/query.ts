@@ -135,13 +135,12 @@ export class Query<Row> extends Handle {
   }
 
   /**
-   * Calls back with the first rows, and again when they change. Changes in quick succession may be reported together.
+   * Calls back with the rows, and again when they change. Changes in quick succession may be reported together.
    * Returns an unsubscribe function.
    *
    * @example
    * ```ts
-   * // Without `size`, the observer gets only the first 50 rows.
-   * const stop = tasks.where({ owner: 'ann' }).observe(rows => console.table(rows), { size: 200 });
+   * const stop = tasks.where({ owner: 'ann' }).observe(rows => console.table(rows));
    * ```
    */
   observe(

@@ -119,38 +119,28 @@ describe('a live query', () => {
       expect(shown).to.deep.equal([0, 1, 0]);
     }));
 
-  it('gives a row that was changed in place and saved a new identity, and warns once of the default size', () =>
+  it('gives a row that was changed in place and saved a new identity', () =>
     inVirtualTime(async () => {
-      const [store, warnings, { warn }] = [new MemoryStore(), [] as string[], console];
+      const store = new MemoryStore();
       const cards = cardsOf(store);
-      await cards.insertAll(cardsUpTo(51));
+      await cards.insertAll(cardsUpTo(3));
       const list = new RowsSource(cards.where({}), 2);
       const page = liveFunction(
         store,
         async tx => (await cards.in(tx).where({}).page({ size: 2 })).rows,
       );
-      console.warn = (text: string) => warnings.push(text);
-      try {
-        const stops = [list.listen(() => {}), page.listen(() => {})];
+      const stops = [list.listen(() => {}), page.listen(() => {})];
+      await untilQuiet(store);
+      for (const rowsOf of [() => list.state.rows, () => page.state.value!]) {
+        const [changed, kept] = rowsOf() as [Card, Card];
+        changed.points += 1;
+        await cards.put(changed);
         await untilQuiet(store);
-        for (const rowsOf of [() => list.state.rows, () => page.state.value!]) {
-          const [changed, kept] = rowsOf() as [Card, Card];
-          changed.points += 1;
-          await cards.put(changed);
-          await untilQuiet(store);
-          expect(rowsOf()[0]).to.deep.equal(changed);
-          expect(rowsOf()[0]).not.to.equal(changed);
-          expect(rowsOf()[1]).to.equal(kept);
-        }
-        expect(warnings).to.deep.equal([]);
-        stops.push(...[cards, cardsOf(store)].map(own => own.where({}).observe(() => {})));
-        await untilQuiet(store);
-        for (const stop of stops) stop();
-      } finally {
-        console.warn = warn;
+        expect(rowsOf()[0]).to.deep.equal(changed);
+        expect(rowsOf()[0]).not.to.equal(changed);
+        expect(rowsOf()[1]).to.equal(kept);
       }
-      expect(warnings).to.have.length(1);
-      expect(warnings[0]).to.include('more than the default of 50 rows');
+      for (const stop of stops) stop();
     }));
 
   it('shows whole commits, and costs under 20 kB for one changed row of 100', () =>

@@ -49,7 +49,9 @@ export class QueryWatch implements Watch {
     if (!state) return new Map();
     if ('error' in state) return new Map(reads.map(read => [read, state]));
     const rows = this.#keys.map(key => this.#rows.get(key)).filter(row => row !== undefined);
-    const page = { rows, end: state.end, isLocal: connection.status !== 'online' };
+    const { longSize = 0 } = this.#ports.topic;
+    const isCut = state.end !== null && rows.length < longSize;
+    const page = { rows, end: state.end, isLocal: connection.status !== 'online', isCut };
     return new Map(reads.map(read => [read, { page }]));
   }
 

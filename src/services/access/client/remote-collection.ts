@@ -5,7 +5,9 @@ import { beginWrite, trackWrite } from '../../../kit/writes.ts';
 import type { StoreCallOptions } from '../../collections/index.ts';
 import {
   hasFunction,
+  isLongList,
   isReopened,
+  PAGE_SIZES,
   rowIntent,
   withEngine,
   type Backend,
@@ -91,7 +93,9 @@ export class RemoteCollection implements Backend {
       );
       return new RemoteWatch(connection, onStale);
     }
-    const topic = { type: 'query', ...about(this.#context, query), size: window.size } as const;
+    const { size } = window;
+    const sizes = isLongList(size) ? { size: PAGE_SIZES[1], longSize: size } : { size };
+    const topic = { type: 'query', ...about(this.#context, query), ...sizes } as const;
     return new QueryWatch(connection, { topic, onStale });
   }
 

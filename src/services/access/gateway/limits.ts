@@ -26,6 +26,7 @@ export const LIMITS = {
     queries: 2_000,
     newQueriesPerSecond: 200,
     updatesPerSecond: 1_000,
+    listRows: 100_000,
   },
   people: {
     readsAtOnce: 256,
@@ -33,6 +34,7 @@ export const LIMITS = {
     queries: 20_000,
     newQueriesPerSecond: 1_000,
     updatesPerSecond: 5_000,
+    listRows: 500_000,
   },
   rowCount: 10_000,
   rowBytes: 32 * MIB,

@@ -8,6 +8,7 @@ import type { Authority, Reading } from './authority.ts';
 import { Sections } from './copy-sections.ts';
 import type { GroupRegistry } from './group-registry.ts';
 import type { Limits } from './limits.ts';
+import type { ListRows } from './query-source.ts';
 import type { Registry } from './registry.ts';
 import type { Rules } from './rules.ts';
 import { SharedReads } from './shared-reads.ts';
@@ -28,13 +29,17 @@ export interface Services {
   readonly sources: Shared<Source>;
   readonly sections: Sections;
   readonly reads: SharedReads;
+  readonly listRows: Readonly<Record<'visitors' | 'people', ListRows>>;
 }
 
-export function sharedRows(ring: Tabring): Pick<Services, 'sources' | 'sections' | 'reads'> {
+export function sharedRows(
+  ring: Tabring,
+): Pick<Services, 'sources' | 'sections' | 'reads' | 'listRows'> {
   return {
     sources: new Shared(),
     sections: new Sections(ring.environment),
     reads: new SharedReads(),
+    listRows: { visitors: { count: 0 }, people: { count: 0 } },
   };
 }
 

@@ -224,9 +224,13 @@ export function grantOf(services: Services, topic: Topic, user: User): Grant {
     const scope = scopeOf(rules, served, user);
     if (topic.type === 'query') {
       const query = new ScopedQuery(served, topic.query, scope, limits);
+      const size = topic.longSize ?? topic.size;
+      // Visitors and people share no list, so that visitors cannot use up the rows of people.
+      const whom = isPerson(user) ? 'people' : 'visitors';
+      const room = { held: services.listRows[whom], rowCountMax: limits[whom].listRows };
       return granted(
-        [topic.type, query.name, topic.size],
-        () => new QuerySource(ring, query, topic.size),
+        [topic.type, query.name, size, whom],
+        () => new QuerySource(ring, query, size, room),
       );
     }
     if (!list) throw denied();

@@ -255,6 +255,8 @@ const topicSchema = v.variant('type', [
     collection: name,
     query: querySchema,
     size: integer(1, 1_000, 'a size'),
+    /** Takes the place of `size` for a larger list, which the gateway may cut. Wire: 0.9.0 ignores it. */
+    longSize: v.exactOptional(integer(1_001, 10_000, 'a size')),
     digests,
   }),
   /** All reads of a live function, as of one moment. */

@@ -1,5 +1,6 @@
 import { Handle } from '../../../kit/closing.ts';
 import { codeOf, type ViewError } from '../../../kit/errors.ts';
+import { CollectionError } from '../model/errors.ts';
 import type { RowId } from '../model/index-entry.ts';
 import { keepIdentity } from '../live/keep-identity.ts';
 import type { ViewOptions } from '../live/observe-query.ts';
@@ -9,7 +10,10 @@ import type { LocalFirstOptions } from '../support/query-types.ts';
 
 /** Options of `RowsSource`, `RowsController` and `useRows`. */
 export interface RowsOptions extends LocalFirstOptions {
-  /** The maximum number of rows, 1 to 1,000. Default 50. */
+  /**
+   * The maximum number of rows, 1 to 10,000. By default the list has all rows. If they are more than 10,000, it keeps the
+   * first ones, sets `hasMore`, and has the error `too-large`.
+   */
   readonly size?: number | undefined;
 }
 
@@ -19,7 +23,7 @@ export interface RowsState<Row> {
   readonly rows: readonly Row[];
   /** True until the first read has succeeded or failed. */
   readonly isLoading: boolean;
-  /** Whether a larger `size` would return more rows. */
+  /** Whether the query has further rows behind these. */
   readonly hasMore: boolean;
   /** The keys of the rows that show a write which is not committed yet. */
   readonly pending: ReadonlySet<RowId>;
@@ -108,7 +112,9 @@ export class RowsSource<Row> extends Handle {
       this.#state = state;
       listener();
     };
+    let cutError: ViewError | null = null;
     const onError = (error: unknown): void => {
+      if (error instanceof CollectionError && error.code === 'too-large') cutError = error;
       const isLost = codeOf(error) === 'denied' || codeOf(error) === 'forgotten';
       const kept = isLost ? RowsSource.LOADING : this.#state;
       change({ ...kept, isLoading: false, error: error as ViewError });
@@ -129,7 +135,16 @@ export class RowsSource<Row> extends Handle {
     try {
       return this.#query.observe((found, { hasMore, pending, isLocal }) => {
         const rows = keepIdentity(this.#state.rows, found, this.#query.key);
-        change({ rows, isLoading: false, hasMore, pending, isLocal, error: null });
+        // That error is reported once, and holds for as long as rows are left out.
+        const isCut = hasMore && rows.length !== this.#size;
+        change({
+          rows,
+          isLoading: false,
+          hasMore,
+          pending,
+          isLocal,
+          error: isCut ? cutError : null,
+        });
       }, options);
     } catch (error) {
       onError(error); // No index serves the query: a view shows that as other errors.

@@ -265,10 +265,11 @@ function asLocal(outcome: Outcome | undefined): Outcome | undefined {
 }
 
 function isSame({ isObserved }: Read, a: Outcome, b: Outcome): boolean {
-  const parts = ({ rows, end, isLocal = false, pending }: RowPage) => [
+  const parts = ({ rows, end, isLocal = false, isCut = false, pending }: RowPage) => [
     rows,
     end,
     isLocal,
+    isCut,
     isObserved && [...(pending ?? [])],
   ];
   if ('page' in a && 'page' in b) return isSameValue(parts(a.page), parts(b.page));

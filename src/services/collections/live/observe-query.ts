@@ -6,11 +6,11 @@ import { isSameValue } from '../../../kit/same-value.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import { copyOf } from '../local/offline/copy/local-rows.ts';
 import { remoteOf } from '../local/remote.ts';
+import { CollectionError } from '../model/errors.ts';
 import type { RowId, StoredRow } from '../model/index-entry.ts';
 import type { RowPage } from '../model/queries/row-order.ts';
 import type { Outcome, RowContext, Rows } from '../support/backend.ts';
-import { warnOnce } from '../support/field-warnings.ts';
-import { readSize, rowOrderOf } from '../support/query-steps.ts';
+import { LIST_SIZE_MAX, readListSize, rowOrderOf } from '../support/query-steps.ts';
 import type { ObserveRowsOptions, QueryOptions, RowsDetails } from '../support/query-types.ts';
 import { asRing, untilLeft } from '../support/store.ts';
 import { LiveReads } from './live-reads.ts';
@@ -41,11 +41,11 @@ export function observeQuery(
   { context, isOffline, use }: ObservedRows,
   query: QueryOptions,
   observer: QueryObserver,
-  { optimistic = false, watchHasMore = false, localFirst = false, ...options }: ViewOptions,
+  { optimistic = isOffline, watchHasMore = false, localFirst = false, ...options }: ViewOptions,
 ): () => void {
   const { environment, store } = context;
   const { signal } = options;
-  const size = readSize(options.size);
+  const size = readListSize(options.size);
   rowOrderOf(context, query); // Throws if no index serves the query.
   if (signal?.aborted) return () => {};
 
@@ -66,6 +66,8 @@ export function observeQuery(
   let known: Outcome | undefined;
   let knownError: unknown;
   let told: unknown;
+  let hasReportedCut = false;
+  const copies = new WeakMap<StoredRow, StoredRow>();
   const stopListening = reads.listeners.add(() => {
     const outcome = reads.snapshot.get(read);
     const error = outcome && 'error' in outcome ? outcome.error : (reads.failure ?? undefined);
@@ -74,16 +76,17 @@ export function observeQuery(
     known = outcome;
     knownError = error;
     if (outcome && 'page' in outcome && isNews) {
-      const { rows, end, pending = NONE, isLocal = false } = outcome.page;
-      if (end !== null && options.size === undefined) {
-        const text = `an observed query of ${context.name} has more than the default of ${size} rows, and shows only these: pass a size`;
-        warnOnce(context, text);
-      }
+      const { rows, end, pending = NONE, isLocal = false, isCut = false } = outcome.page;
       const news = [rows, watchHasMore && end !== null, [...pending], isLocal];
       const isTold = isSameValue(news, told);
       told = news;
-      // The application may change its rows, and all queries share these.
-      if (!isTold) tell(rows.map(copyOf), { hasMore: end !== null, pending, isLocal });
+      const isTooLarge = isCut || (end !== null && options.size === undefined);
+      const isNewCut = isTooLarge && !hasReportedCut;
+      hasReportedCut ||= isTooLarge;
+      if (!isTold || isNewCut) {
+        tell(ownCopies(rows, copies), { hasMore: end !== null, pending, isLocal });
+      }
+      if (isNewCut && reads.listeners.size > 0) fail(tooLarge(context, outcome.page));
     }
     if (!isNewError) return;
     // A view shows the error until it is told rows again, and an observer hears when the rows are allowed again.
@@ -128,4 +131,27 @@ export function observeQuery(
     cancel();
     end();
   };
+}
+
+/**
+ * The application may change its rows, and all queries share theirs. So it gets copies. An unchanged row keeps its copy,
+ * unless the application has changed that.
+ */
+function ownCopies(rows: readonly StoredRow[], copies: WeakMap<StoredRow, StoredRow>): StoredRow[] {
+  return rows.map(row => {
+    const known = copies.get(row);
+    if (known && isSameValue(known, row)) return known;
+
+    const copy = copyOf(row);
+    copies.set(row, copy);
+    return copy;
+  });
+}
+
+function tooLarge({ name }: RowContext, { rows, isCut }: RowPage): CollectionError {
+  const reason = isCut ? 'its gateway sends no more' : 'a list holds no more';
+  const shown = `an observed list of ${name} shows only its first ${rows.length} rows`;
+  const text = `${shown}, because ${reason}: narrow the query, or pass a smaller size`;
+  const limit = isCut ? undefined : { name: 'list-rows', max: LIST_SIZE_MAX };
+  return new CollectionError('too-large', text, { limit });
 }

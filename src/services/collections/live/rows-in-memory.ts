@@ -7,7 +7,7 @@ import { CollectionError } from '../model/errors.ts';
 import type { RowOrder, RowPage } from '../model/queries/row-order.ts';
 import type { RowContext } from '../support/backend.ts';
 import { unlessOutdated } from '../support/latest-version.ts';
-import { readSize, rowOrderOf } from '../support/query-steps.ts';
+import { readListSize, rowOrderOf } from '../support/query-steps.ts';
 import type { QueryOptions } from '../support/query-types.ts';
 import { asRing, perStore } from '../support/store.ts';
 import type { OrderedRead } from './table-watch.ts';
@@ -49,7 +49,7 @@ export function peekRows(
   if (logoutOf(asRing(context.store))) return undefined;
   try {
     const order = rowOrderOf(context, query);
-    const window = { size: readSize(size) };
+    const window = { size: readListSize(size) };
     const [shown] = viewsOf(context).get(nameOf(context, order, window.size)) ?? [];
     let page = shown?.();
     const copied = page ? null : loadedEngine(context.store)?.peek(context, order, window);

@@ -22,11 +22,18 @@ export interface TablePorts {
   onPending(isSettled: boolean): void;
 }
 
+interface KnownPage {
+  readonly outcome: { readonly page: RowPage };
+  /** The keys of its rows. */
+  readonly keys: Set<string>;
+  /** The keys of the rows that may have changed since. It is up to date if there is none. */
+  readonly changed: Set<string>;
+}
+
 interface Followed {
   readonly table: Table;
   readonly listener: TableListener;
-  /** The pages that are up to date, with the keys of their rows. */
-  readonly pages: Map<OrderedRead, { readonly page: RowPage; readonly keys: Set<string> }>;
+  readonly pages: Map<OrderedRead, KnownPage>;
   /** The rows that the outbox has changed, until a reading of the committed rows includes them. */
   readonly held: Map<string, PendingWrite & { readonly isSettled: boolean }>;
 }
@@ -175,7 +182,6 @@ export class TableWatch {
 
   #onChange({ table, pages, held }: Followed, changed: ReadonlySet<string>): void {
     const keys = [...changed];
-    const count = pages.size;
     const { isOptimistic } = this.#ports;
     const isEdited = (key: string) => table.isPending(key) || held.get(key)?.isSettled === false;
     const edited = isOptimistic ? keys.filter(isEdited) : [];
@@ -184,18 +190,27 @@ export class TableWatch {
       const row = table.row(key, true);
       held.set(key, { id, apply: () => row, isSettled: !table.isPending(key) });
     }
-    for (const [read, { page, keys: shown }] of keys.length > 0 ? pages : []) {
+
+    let isStale = !table.hasCopy && keys.length > 0;
+    for (const [read, known] of keys.length > 0 ? pages : []) {
       const { order } = read;
+      const { outcome, keys: shown } = known;
+      const { page } = outcome;
       const mayChange = (key: string): boolean => {
         const row = table.row(key, isOptimistic);
         // The row may have been the only one behind the page.
         return shown.has(key) || page.end !== null || (row !== undefined && order.meets(row));
       };
-      if (order.onlyKey === null ? keys.some(mayChange) : changed.has(order.onlyKey)) {
-        pages.delete(read);
-      }
+      const { onlyKey } = order;
+      const own =
+        onlyKey === null ? keys.filter(mayChange) : [onlyKey].filter(key => changed.has(key));
+      isStale ||= own.length > 0;
+      for (const key of own) known.changed.add(key);
+      // Only a page with all rows of its query can be revised. Others are selected again.
+      const isWhole = page.end === null && read.window.after === undefined;
+      if (own.length > 0 && !isWhole) pages.delete(read);
     }
-    if (pages.size < count || (!table.hasCopy && keys.length > 0)) this.#ports.onStale();
+    if (isStale) this.#ports.onStale();
     if (!this.#isLocal && edited.length > 0) {
       this.#ports.onPending(edited.some(key => !table.isPending(key)));
     }
@@ -209,8 +224,18 @@ export class TableWatch {
     }
     if (table.failure !== null) return { error: table.failure };
     const known = table.hasCopy && pages.get(read);
-    if (known) return known;
-    const page = selectRows(table, read, this.#ports.isOptimistic);
+    if (known && known.changed.size === 0) return known.outcome;
+
+    const { isOptimistic } = this.#ports;
+    if (known) {
+      const revised = { page: reviseRows(table, read, isOptimistic, known) };
+      if (revised.page.end === null) {
+        pages.set(read, { outcome: revised, keys: known.keys, changed: new Set() });
+        return revised;
+      }
+    }
+
+    const page = selectRows(table, read, isOptimistic);
     if (!table.hasCopy) {
       // Without a copy, no rows would mean that there are none. A function gets pending rows once the others cannot be read.
       const { error } = this.#copies.synchronizer;
@@ -218,8 +243,35 @@ export class TableWatch {
       const isShown = read.isObserved ? this.#begun.has(read) : error !== null && held.size > 0;
       if (!isShown) return error === null ? undefined : { error };
     }
-    const outcome = { page, keys: new Set(page.rows.map(row => rowKey(read.order.idOf(row)))) };
-    pages.set(read, outcome);
+    const outcome = { page };
+    const keys = new Set(page.rows.map(row => rowKey(read.order.idOf(row))));
+    pages.set(read, { outcome, keys, changed: new Set() });
     return outcome;
   }
+}
+
+/** The page of a whole query after some rows have changed, without a look-up of the others. Updates `keys`. */
+function reviseRows(
+  table: Table,
+  { order, window }: OrderedRead,
+  isOptimistic: boolean,
+  { outcome, keys, changed }: KnownPage,
+): RowPage {
+  const ids = new Set(Array.from(changed, key => decodeKey(key)[0] as RowId));
+  const rows = outcome.page.rows.filter(row => !ids.has(order.idOf(row)));
+  const pending = new Set([...(outcome.page.pending ?? [])].filter(id => !ids.has(id)));
+
+  for (const key of changed) {
+    const row = table.row(key, isOptimistic);
+    keys.delete(key);
+    if (!row || order.placeOf(row) === null) continue;
+
+    rows.push(row);
+    keys.add(key);
+    if (isOptimistic && table.isPending(key)) pending.add(order.idOf(row));
+  }
+
+  const page = order.page(rows, window);
+  const inOrder = pending.size > 0 ? page.rows.map(row => order.idOf(row)) : [];
+  return { ...page, pending: new Set(inOrder.filter(id => pending.has(id))) };
 }

@@ -22,6 +22,7 @@ import { codeOf, CodedError } from '../../../kit/errors.ts';
  * - `rows-lost`: reported to `onError` when the network has continued for good without some rows; see `gaps`.
  * - `syntax`: an SQL query was refused; `position` says where.
  * - `invalid-file`: a file cannot be imported; `line` says where.
+ * - `too-large`: reported to `onError` when an observed list has more rows than it can show.
  * - `busy`: the collection was reorganised too often during one call.
  */
 export type CollectionErrorCode =
@@ -42,6 +43,7 @@ export type CollectionErrorCode =
   | 'rows-lost'
   | 'syntax'
   | 'invalid-file'
+  | 'too-large'
   | 'busy';
 
 /** The row that a write could not change, and the row that is in its way, if that is another one. */

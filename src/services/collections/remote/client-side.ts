@@ -43,3 +43,4 @@ export { hashOf } from '../model/values/hash-value.ts';
 export { latestVersion } from '../support/latest-version.ts';
 export type { Outgoing } from '../local/remote.ts';
 export { compareKeys } from '../model/sort-key.ts';
+export { isLongList, PAGE_SIZES } from '../support/query-steps.ts';

@@ -12,7 +12,7 @@ export type { ActionWork } from '../local/offline/outbox/catalog.ts';
 export { guarded } from '../local/offline/outbox/dependencies.ts';
 export { failureOf, isTransient } from '../local/offline/disk/failures.ts';
 export { receiptsName, type Receipt } from '../local/offline/outbox/receipts.ts';
-export { readsAll, readWhere } from '../support/query-steps.ts';
+export { PAGE_SIZE, readsAll, readWhere } from '../support/query-steps.ts';
 export { hasFilter, noIndex, planQuery, type Range } from '../model/queries/query-plan.ts';
 export { meets } from '../model/queries/row-order.ts';
 export { historians, recordChanges, type RowChange } from '../support/row-changes.ts';

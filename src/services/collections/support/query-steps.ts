@@ -19,8 +19,11 @@ import type { QueryOptions, WhereOptions } from './query-types.ts';
 
 /* The steps that all queries have in common, wherever their rows are. */
 
-const PAGE_SIZE = 50;
+export const PAGE_SIZE = 50;
 export const PAGE_SIZES = [1, 1_000] as const;
+
+/** The most rows of an observed list, which is also its default. */
+export const LIST_SIZE_MAX = 10_000;
 
 /** The rows to read for the first one, if pending writes may remove some. */
 export const FIRST_SIZE = 8;
@@ -72,6 +75,16 @@ export function readOrder(
 
 export function readSize(size: number = PAGE_SIZE): number {
   return checks.integer('size', size, PAGE_SIZES);
+}
+
+/** The same for an observed list. */
+export function readListSize(size: number = LIST_SIZE_MAX): number {
+  return checks.integer('size', size, [1, LIST_SIZE_MAX]);
+}
+
+/** Whether a list of this size may have more rows than any page, so that it must not be read again for a change. */
+export function isLongList(size: number): boolean {
+  return size > PAGE_SIZES[1] && size <= LIST_SIZE_MAX;
 }
 
 /** Null when the rows of `scanPlan` are to be read, and filtered. */

@@ -74,9 +74,15 @@ export interface LocalFirstOptions {
 
 /** Options of `Query.observe`. */
 export interface ObserveRowsOptions extends LocalFirstOptions {
-  /** Includes this tab's writes that are not committed yet, and the actions in the outbox. Default false. */
+  /**
+   * Includes this tab's writes that are not committed yet, and the actions in the outbox. Default: true for an offline
+   * collection, and otherwise false.
+   */
   readonly optimistic?: boolean;
-  /** The maximum number of rows, 1 to 1,000. Default 50. */
+  /**
+   * The maximum number of rows, 1 to 10,000. By default the list has all rows. If they are more than 10,000, it keeps the
+   * first ones, sets `hasMore`, and reports `too-large` to `onError` once.
+   */
   readonly size?: number;
   /** Also calls back when only `hasMore` has changed. Default false. */
   readonly watchHasMore?: boolean;
@@ -88,7 +94,7 @@ export interface ObserveRowsOptions extends LocalFirstOptions {
 
 /** What `Query.observe` reports beside the rows. */
 export interface RowsDetails {
-  /** Whether a larger `size` would return more rows. */
+  /** Whether the query has further rows behind these. */
   readonly hasMore: boolean;
   /** With `optimistic`: the keys of the rows that show a write which is not committed yet. */
   readonly pending: ReadonlySet<RowId>;

@@ -9,7 +9,7 @@ import type { Mirror } from './outbox/mirror.ts';
 import type { SavedPage } from './disk/records.ts';
 import type { Table } from './copy/table.ts';
 
-/** A table up to this size is read about as fast as a page. Larger pages are not saved. */
+/** A table up to this size is read about as fast as a page. No more rows of a page are saved. */
 const FEW_ROWS_COUNT = 500;
 const PAGE_COUNT_MAX = 8;
 const SAVE_AFTER_MS = 500;
@@ -60,9 +60,10 @@ export class SavedPages {
   }
 
   /** Saves the page from now on. Resolves to the one on disk; to null if there is none, or the table is loaded. */
-  async follow(request: PageRequest): Promise<RowPage | null> {
-    const { order, size } = request;
-    if (size > FEW_ROWS_COUNT) return null;
+  async follow(asked: PageRequest): Promise<RowPage | null> {
+    const { order } = asked;
+    const size = Math.min(asked.size, FEW_ROWS_COUNT);
+    const request = { ...asked, size };
     const name = this.#nameOf(request);
     this.#add(name, request);
     const saved = (await this.#found).find(page => page.name === name);
@@ -70,6 +71,9 @@ export class SavedPages {
     const rows = await Promise.all(saved.rows.map(row => this.#table.current(row)));
     if (this.#table.hasCopy || this.#table.revision >= 0) return null;
     const page = order.page(structuredClone(rows).map(visible), { size });
+    // A larger page is served only if the query has no further rows.
+    if (asked.size > size && page.end !== null) return null;
+
     const pending = page.rows
       .map(row => order.idOf(row))
       .filter(id => saved.pending.includes(rowKey(id)));

@@ -23,6 +23,8 @@ export interface RowPage {
   readonly end: string | null;
   readonly pending?: ReadonlySet<RowId>;
   readonly isLocal?: boolean;
+  /** Set if a gateway has sent fewer rows than the list has asked for, although there are more. */
+  readonly isCut?: boolean;
 }
 
 type Placed = { readonly place: string; readonly row: StoredRow };

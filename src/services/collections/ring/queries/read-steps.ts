@@ -20,6 +20,13 @@ export type SpanReader = (
   range: Rest & { readonly reverse: boolean; readonly limit: number },
 ) => Promise<readonly Found[]>;
 
+/** What one query has found out about stored rows, so that a change of one row costs no work for the others. */
+export class RowMemo {
+  readonly isMet = new WeakMap<StoredRow, boolean>();
+  readonly scanPlaces = new WeakMap<StoredRow, string | null>();
+  readonly mergedPlaces = new WeakMap<StoredRow, string>();
+}
+
 /** All rows, by their keys. */
 export const ALL_ROWS: Plan = { index: null, from: KEY_START, to: KEY_END };
 
@@ -48,16 +55,24 @@ export function unusable(
 }
 
 /** The rows of all spans of a plan, in ascending order. */
-export function merged({ merge }: Plan, found: readonly Found[]): readonly Found[] {
+export function merged({ merge }: Plan, found: readonly Found[], memo?: RowMemo): readonly Found[] {
   if (!merge) return found;
   const idField = merge.order.at(-1) as string;
-  return found
-    .map(({ key, row }) => ({ key: mergedPlace(merge, key, row[idField] as RowId), row }))
-    .sort((a, b) => compareKeys(a.key, b.key));
+  const placed = found.map(({ key, row }) => {
+    const place = memo?.mergedPlaces.get(row) ?? mergedPlace(merge, key, row[idField] as RowId);
+    memo?.mergedPlaces.set(row, place);
+    return { key: place, row };
+  });
+  return placed.sort((a, b) => compareKeys(a.key, b.key));
 }
 
 /** A reader of the rows that meet a query's `has`. It reads on, in growing steps, until it has found enough. */
-export function filtered(context: RowContext, query: QuerySpec, read: SpanReader): SpanReader {
+export function filtered(
+  context: RowContext,
+  query: QuerySpec,
+  read: SpanReader,
+  memo?: RowMemo,
+): SpanReader {
   if (!hasFilter(query)) return read;
   const check = query.scope?.limit?.();
   return async ({ limit, reverse, ...span }) => {
@@ -67,7 +82,10 @@ export function filtered(context: RowContext, query: QuerySpec, read: SpanReader
       const found = await read({ ...rest, reverse, limit: size });
       for (const one of found) {
         check?.(one.row);
-        if (!meets(await comparable(context, query, one.row), query)) continue;
+        const isMet =
+          memo?.isMet.get(one.row) ?? meets(await comparable(context, query, one.row), query);
+        memo?.isMet.set(one.row, isMet);
+        if (!isMet) continue;
         if (kept.push(one) === limit) return kept;
       }
       const last = found[size - 1]?.key;
@@ -82,6 +100,7 @@ export async function readPage(
   plan: Plan,
   { size, after, reverse, limit = size + 1 }: RowWindow & { reverse: boolean; limit?: number },
   read: SpanReader,
+  memo?: RowMemo,
 ): Promise<FoundPage> {
   if (!plan.merge) {
     return pageOf(await read({ ...cut(plan, after, reverse), reverse, limit }), size, reverse);
@@ -89,7 +108,7 @@ export async function readPage(
   const spans = after === undefined ? spansOf(plan) : spansAfter(plan.merge, after, reverse);
   const terms = { reverse, limit: after === undefined ? limit : limit + 1 };
   const parts = await Promise.all(spans.map(span => read({ ...span, ...terms })));
-  return pageOf(behindCursor(merged(plan, parts.flat()), after, reverse), size, reverse);
+  return pageOf(behindCursor(merged(plan, parts.flat(), memo), after, reverse), size, reverse);
 }
 
 function behindCursor(all: readonly Found[], after: string | undefined, reverse: boolean): Found[] {
@@ -121,6 +140,7 @@ export async function scan(
   query: QuerySpec,
   pages: AsyncIterable<readonly Found[]> | Iterable<readonly Found[]>,
   plan: Plan | null = null,
+  memo?: RowMemo,
 ): Promise<Found[]> {
   const found = [] as Found[];
   const taken = new Set<string>();
@@ -129,7 +149,11 @@ export async function scan(
   for await (const page of pages) {
     for (const { row } of page) {
       check?.(row);
-      const key = order.placeOf(await context.validator.current(row));
+      let key = memo?.scanPlaces.get(row);
+      if (key === undefined) {
+        key = order.placeOf(await context.validator.current(row));
+        memo?.scanPlaces.set(row, key);
+      }
       if (key === null) continue;
       // Two rows may have one value of a unique index.
       found.push({ key: taken.has(key) ? key + rowKey(order.idOf(row)) : key, row });

@@ -1,6 +1,6 @@
 import type { Value } from '../../../../index.ts';
 import type { PartitionStore, StoreChange } from '../../support/store.ts';
-import { applyChanges, observeRun, type RunContents } from './observed-runs.ts';
+import { applyChanges, frozenContent, observeRun, type RunContents } from './observed-runs.ts';
 
 /** The entries that several runs had at one moment. */
 export interface RunCheckpoint {
@@ -30,7 +30,7 @@ export async function withCheckpoint<T>(
       void reports.push({ changes, digest: observed.state?.()?.digest });
     const observed = observeRun(store, name, note);
     note([]);
-    return { name, observed, reports, content: new Map<string, Value>(observed.content) };
+    return { name, observed, reports, content: frozenContent(observed.content) };
   });
 
   try {
@@ -38,14 +38,16 @@ export async function withCheckpoint<T>(
     const digests = await runs[0]?.observed.crowd?.checkpoint(ids);
     if (!digests) return null;
 
-    const contents = new Map<string, Map<string, Value>>();
+    const contents = new Map<string, ReadonlyMap<string, Value>>();
     const later = new Map<string, StoreChange[]>();
     for (const [at, { name, reports, content }] of runs.entries()) {
       const count = reports.findLastIndex(({ digest }) => digest === digests[at]) + 1;
       if (count === 0) return null;
 
-      for (const { changes } of reports.slice(0, count)) applyChanges(content, changes);
-      contents.set(name, content);
+      const earlier = reports.slice(0, count).flatMap(({ changes }) => changes);
+      const changed = earlier.length > 0 ? new Map(content) : null;
+      if (changed) applyChanges(changed, earlier);
+      contents.set(name, changed ?? content);
       later.set(
         name,
         reports.slice(count).flatMap(({ changes }) => changes),
