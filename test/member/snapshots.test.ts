@@ -50,7 +50,7 @@ describe('a dump', () => {
     assert.deepEqual(names, ['%2E%2E%2F%2E%2E%2Fa.jsonl']);
     assert.equal(
       readFileSync(join(path, 'collections', names[0]!), 'utf8'),
-      '{"id":1,"$stored":{"id":"number","*":"missing"}}\n',
+      '{"id":1,"$stored":{"id":"number","*":"missing","$sums qm5meq":"missing"}}\n',
     );
   });
 });

@@ -2,7 +2,7 @@ import { Handle } from '../../kit/closing.ts';
 import { isSameValue } from '../../kit/same-value.ts';
 import { observeQuery, type ObservedRows, type QueryObserver } from './live/observe-query.ts';
 import { peekRows, peeks } from './live/rows-in-memory.ts';
-import { checks } from './model/errors.ts';
+import { checks, invalid } from './model/errors.ts';
 import { PendingView } from './local/pending-writes.ts';
 import type { IndexField } from './model/folded.ts';
 import type { RowPage, RowWindow } from './model/queries/row-order.ts';
@@ -128,9 +128,16 @@ export class Query<Row> extends Handle {
 
   /**
    * Deletes the matching rows in several transactions, and returns their number. A row that has stopped matching by
-   * then is kept. If the call fails, some rows may be deleted.
+   * then is kept. If the call fails, some rows may be deleted. It rejects with `invalid-argument` if all bounds of a range
+   * are undefined.
    */
   async delete(options: StoreCallOptions = {}): Promise<number> {
+    const { unbounded } = this.#options;
+    if (unbounded !== undefined) {
+      throw invalid(
+        `the range of ${unbounded} has no bound, so nothing was deleted: pass a bound, or omit the condition`,
+      );
+    }
     return this.#ports.deleteRows(this.#options, bulkOptions(options));
   }
 
@@ -175,6 +182,6 @@ function forReader(options: ReadOptions, isInside = false): OfflineReadOptions {
   return { ...options, isInside };
 }
 
-function plain({ equal, ranges, ...others }: QueryOptions): object {
+function plain({ equal, ranges, unbounded: _, ...others }: QueryOptions): object {
   return { ...others, equal: Object.fromEntries(equal), ranges: Object.fromEntries(ranges) };
 }

@@ -142,6 +142,14 @@ describeInLabs('a query', (it, lab) => {
     }
   });
 
+  it('deletes nothing by a range without a bound', async () => {
+    const tasks = tasksOf(await lab.openTab());
+    await tasks.insert(task('a'));
+    const query = tasks.where({ id: { to: undefined } });
+    expect(await codeOf(query.delete())).to.equal('invalid-argument');
+    expect(await query.count()).to.equal(1);
+  });
+
   it('tells its first rows again whenever they are others', async () => {
     const [mine, yours] = [tasksOf(await lab.openTab()), tasksOf(await lab.openTab())];
     const told: string[] = [];

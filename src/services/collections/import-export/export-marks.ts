@@ -4,7 +4,7 @@ import { changedFields } from '../model/schema/update-fields.ts';
 import { FileError } from './file-error.ts';
 import type { Pacer } from './pacer.ts';
 import { RowReader, type FileRecord } from './row-reader.ts';
-import { storedTypeOf, type Marks } from './stored-marks.ts';
+import { storedTypeOf, withSums, type Marks } from './stored-marks.ts';
 
 /** The record that an import makes of an exported row. */
 export type Rehearsal = (row: StoredRow, marks: Marks) => FileRecord;
@@ -45,7 +45,7 @@ export async function findMarks(rows: readonly StoredRow[], job: Job): Promise<r
           if (!isEmpty(field)) storedFields.add(field);
         }
       } while (fields.size > marks.size);
-      all.push(marks);
+      all.push(withSums(marks, row));
       await job.pacer.pause();
     }
     if (storedFields.size === countBefore) return all;

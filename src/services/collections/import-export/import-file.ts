@@ -98,7 +98,7 @@ async function* tableRows({ text, reader, key, options, pacer }: Job): FileRows 
   const amounts = table.columns.map((name, at) =>
     (reader.names.find(name) ?? name) === key ? undefined : (facts[at] ?? noFacts()),
   );
-  const totals = new Totals(amounts, options.decimal ?? usualDecimal(table.separator));
+  const totals = new Totals(amounts, options.decimal ?? usualDecimal(table, facts));
   for await (const { line, cells } of body(SURVEY_RATIO, 1 - SURVEY_RATIO)) {
     totals.add({ line, cells });
     const record = records.recordOf(line, cells.map(withoutMark));

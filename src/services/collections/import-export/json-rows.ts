@@ -5,7 +5,7 @@ import { FileError, quote } from './file-error.ts';
 import type { ImportFileOptions } from './options.ts';
 import { parseJson } from './plain-value.ts';
 import type { Cell, Fields, FileRecord } from './row-reader.ts';
-import { MARKS, NO_MARKS, readMarks, storedTypeOf, WHOLE_ROW, type Marks } from './stored-marks.ts';
+import { isSums, MARKS, NO_MARKS, readMarks, storedTypeOf, sumsIn, WHOLE_ROW, type Marks } from './stored-marks.ts';
 
 export interface JsonObject {
   /** The line of its opening brace. */
@@ -98,13 +98,13 @@ export function jsonRecord(
     const isStored = mark === type || stored === true;
     return { column, isEmpty: value === null, isStored, readings: () => [{ type, value, doubt }] };
   });
-  return { line, cells: [...cells, ...absentCells(marks, cells, stored)] };
+  return { line, cells: [...cells, ...absentCells(marks, cells, stored)], sums: sumsIn(marks) };
 }
 
 /** Cells for the marks that say a field is absent, where the record has no cell of that name. */
 export function absentCells(marks: Marks, cells: readonly Cell[], stored?: boolean): Cell[] {
   const absent = [...marks].flatMap(([column, type]) =>
-    type === 'missing' && !cells.some(cell => cell.column === column) ? column : [],
+    type === 'missing' && !isSums(column) && !cells.some(cell => cell.column === column) ? column : [],
   );
   if (stored) absent.push(WHOLE_ROW);
   return absent.map(column => ({

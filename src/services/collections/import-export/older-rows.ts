@@ -15,7 +15,7 @@ import { FileError } from './file-error.ts';
 import { jsonRecord } from './json-rows.ts';
 import { columnOptions, type ImportFileOptions } from './options.ts';
 import { doubtful, RowReader, type Cell, type Fields, type FileRecord } from './row-reader.ts';
-import { storedTypeOf, WHOLE_ROW } from './stored-marks.ts';
+import { storedTypeOf, sumOf, WHOLE_ROW } from './stored-marks.ts';
 
 interface Target {
   readonly schema: StandardSchema;
@@ -69,6 +69,8 @@ class OlderRowReader {
   /** The result of `upgrade` is in the stored form, unless the caller wants all values validated. */
   readonly #marking: ImportFileOptions;
   readonly #current: RowReader;
+  /** Validates the stored values of a row that was changed after its export. */
+  readonly #edited: RowReader;
 
   constructor(target: Target, version: number, options: ImportFileOptions) {
     const { schema, key } = target;
@@ -85,14 +87,16 @@ class OlderRowReader {
     const { stored = true, ignoreUnknown = false } = options;
     this.#marking = { stored, ignoreUnknown };
     this.#current = new RowReader(schema, key, this.#marking);
+    this.#edited = new RowReader(schema, key, { ignoreUnknown });
   }
 
   isRequired(field: string): Promise<boolean> {
     return this.#current.isRequired(field);
   }
 
-  async read({ line, cells }: FileRecord): Promise<Fields> {
+  async read({ line, cells, sums }: FileRecord): Promise<Fields> {
     const old = new Map<string, unknown>();
+    let isEdited = false;
     for (const cell of cells) {
       const found = this.names.find(cell.column);
       if (found === null || cell.column === WHOLE_ROW) continue;
@@ -100,11 +104,19 @@ class OlderRowReader {
       const [reading = MISSING] = cell.readings(field, await this.#shapeOf(field, cell));
       const chosen = asExported(cell, reading);
       if (chosen.doubt) throw doubtful(line, field, { cell, reading: chosen });
-      if (chosen.value !== undefined) old.set(field, chosen.value);
+      if (chosen.value === undefined) continue;
+
+      old.set(field, chosen.value);
+      // Without a validator of that version, a cell may be read as another type than it had.
+      const forms = [chosen.value, cell.text ?? null, ...(cell.isEmpty ? [null] : [])];
+      isEdited ||= sums !== undefined && !forms.some(form => sums.has(sumOf(cell.column, form)));
     }
     const fields = await this.#upgrade(line, Object.fromEntries(old));
     this.#checkTypes(line, fields);
-    return this.#current.read(jsonRecord({ line, fields }, this.#marking));
+    const record = jsonRecord({ line, fields }, this.#marking);
+    // `upgrade` may have moved a changed value to any field.
+    const isChecked = isEdited && this.#options.stored === undefined;
+    return isChecked ? this.#edited.read({ ...record, sums: new Set() }) : this.#current.read(record);
   }
 
   async #upgrade(line: number, old: Fields): Promise<Fields> {

@@ -44,7 +44,7 @@ export interface ImportFileOptions extends StoreCallOptions, CellFormats {
   readonly allowShortLines?: boolean;
   /**
    * Whether values are in their stored form, so that transforms must not run again. By default only values that
-   * `exportFile` marked are. `false` passes every value through the validator.
+   * `exportFile` marked are, unless they were changed since. `false` passes every value through the validator.
    */
   readonly stored?: boolean;
   /** The `version` of the collection from which the file was exported. `upgrade` converts its rows. Default: the current one. */

@@ -12,6 +12,7 @@ import {
   type StandardSchema,
 } from '../model/schema/standard-schema.ts';
 import { MISSING, type Reading } from './cells.ts';
+import { withEditsValidated } from './edited-rows.ts';
 import { FieldNames } from './field-names.ts';
 import { FileError, quote } from './file-error.ts';
 import { columnOptions, type ImportFileOptions } from './options.ts';
@@ -36,6 +37,8 @@ export interface Cell {
 export interface FileRecord {
   readonly line: number;
   readonly cells: readonly Cell[];
+  /** The checksums of its exported values. A cell without one was changed. Undefined if the file does not tell. */
+  readonly sums?: ReadonlySet<string> | undefined;
 }
 
 /** A cell with its field and its current reading. */
@@ -105,7 +108,14 @@ export class RowReader {
       if (!isRecord(output)) {
         throw new FileError(record.line, 'the validator must return an object');
       }
-      if (!review(slots, output)) return this.#accept(record.line, slots, output);
+      if (review(slots, output)) continue;
+
+      const row = this.#accept(record.line, slots, output);
+      if (!record.sums || this.#options.stored) return row;
+      const cells = Array.from(slots, ([field, { cell, reading, isStored }]) => {
+        return { field, column: cell.column, value: reading.value, isStored };
+      });
+      return withEditsValidated(this.#schema, row, { line: record.line, sums: record.sums, cells });
     }
   }
 

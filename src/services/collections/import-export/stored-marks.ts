@@ -1,15 +1,23 @@
+import type { Value } from '../../../index.ts';
 import { isRecord } from '../../../kit/checks.ts';
+import { hashOf } from '../model/values/hash-value.ts';
 import { FileError, quote } from './file-error.ts';
 
 /*
  * An export holds the validator's output, but an import feeds its input. Where that would change a value (a transform
  * would run twice, or CSV cannot tell '' from null), the export marks the field with its type in an extra column or
- * property: `{"price":"number"}`. The import takes marked values as they are.
+ * property: `{"price":"number"}`. The import takes marked values as they are. So a marked row also has a checksum of each
+ * value, which shows the cells that somebody has changed since.
  */
 export const MARKS = '$stored';
 
 /** Marks a row that the validator refuses as a whole, without naming a field. */
 export const WHOLE_ROW = '*';
+
+/** Begins the name of the mark that lists the checksums. It calls that name a missing field, which 0.9.0 accepts. */
+const SUMS = '$sums ';
+
+const SUM_LENGTH = 6;
 
 const TYPES = ['string', 'number', 'boolean', 'json', 'null', 'missing'] as const;
 export type StoredType = (typeof TYPES)[number];
@@ -24,12 +32,36 @@ export function storedTypeOf(value: unknown): StoredType {
   return type === 'string' || type === 'number' || type === 'boolean' ? type : 'json';
 }
 
+/** The checksum of a cell. */
+export function sumOf(column: string, value: unknown): string {
+  const sum = hashOf([column, value as Value]) % 36 ** SUM_LENGTH;
+  return sum.toString(36).padStart(SUM_LENGTH, '0');
+}
+
+/** The marks of a row as a file has them: with its checksums, if it has any mark. */
+export function withSums(marks: Marks, row: Readonly<Record<string, unknown>>): Marks {
+  if (marks.size === 0) return marks;
+  const sums = Object.entries(row).map(([field, value]) => sumOf(field, value));
+  return new Map([...marks, [SUMS + sums.join(''), 'missing']]);
+}
+
+export function isSums(name: string): boolean {
+  return name.startsWith(SUMS);
+}
+
+/** The checksums among the marks of a row. Stored: missing in the files of 0.9.0 and earlier. */
+export function sumsIn(marks: Marks): ReadonlySet<string> | undefined {
+  const text = [...marks.keys()].find(isSums)?.slice(SUMS.length);
+  return text === undefined ? undefined : new Set(text.match(new RegExp(`.{${SUM_LENGTH}}`, 'g')));
+}
+
 /** A row with marks for all its values, for a writer that does not know the validator. */
 export function markedAsStored(row: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const marks = Object.entries(row).map(([field, value]) => [field, storedTypeOf(value)]);
-  return Object.hasOwn(row, MARKS)
-    ? row
-    : { ...row, [MARKS]: { ...Object.fromEntries(marks), [WHOLE_ROW]: 'missing' } };
+  if (Object.hasOwn(row, MARKS)) return row;
+
+  const marks = new Map(Object.entries(row).map(([field, value]) => [field, storedTypeOf(value)]));
+  marks.set(WHOLE_ROW, 'missing');
+  return { ...row, [MARKS]: Object.fromEntries(withSums(marks, row)) };
 }
 
 /** Reads the marks of a row from its property, or from the JSON in its cell. */

@@ -5,13 +5,24 @@ import { absentCells } from './json-rows.ts';
 import { readNumber, type Decimal, type Known } from './numbers.ts';
 import { columnOptions, type ImportFileOptions } from './options.ts';
 import type { Cell, FileRecord } from './row-reader.ts';
-import { MARKS, NO_MARKS, readMarks, type StoredType } from './stored-marks.ts';
+import { MARKS, NO_MARKS, readMarks, sumsIn, type StoredType } from './stored-marks.ts';
 import type { Table } from './table-header.ts';
-import { noFacts, type ColumnFacts } from './table-survey.ts';
+import { noFacts, suggestsThousands, type ColumnFacts } from './table-survey.ts';
 
-/** Spreadsheets separate with semicolons where the comma is the decimal sign. */
-export function usualDecimal(separator: string): Decimal | null {
-  return separator === ';' ? ',' : separator === ',' ? '.' : null;
+/**
+ * The sign that a number such as 1.250 probably has. Spreadsheets separate with semicolons where the comma is the decimal
+ * sign. Null if the file shows no separator, or if any column speaks against that sign.
+ */
+export function usualDecimal(
+  { columns, separator }: Omit<Table, 'header'>,
+  facts: readonly ColumnFacts[],
+): Decimal | null {
+  if (columns.length < 2 || (separator !== ';' && separator !== ',')) return null;
+
+  const usual = separator === ';' ? ',' : '.';
+  const objects = ({ decimal, hasDottedDate }: ColumnFacts): boolean =>
+    (decimal !== null && decimal.value !== usual) || (hasDottedDate && usual === '.');
+  return facts.some(objects) ? null : usual;
 }
 
 /** Makes records of the lines of a table. */
@@ -25,7 +36,7 @@ export class TableRecords {
     facts: readonly ColumnFacts[],
     options: ImportFileOptions,
   ) {
-    const usual = usualDecimal(separator);
+    const usual = usualDecimal({ columns, separator }, facts);
     this.#columns = columns.map(
       (name, at) => new Column(name, facts[at] ?? noFacts(), usual, options),
     );
@@ -49,7 +60,12 @@ export class TableRecords {
         });
       }
     }
-    return { line, cells: [...cells, ...absentCells(marks, cells, stored)] };
+
+    // A cell that is stored only because its column is was written after the export.
+    const isAdded = (cell: Cell): boolean =>
+      cell.isStored && !cell.isEmpty && ['null', 'missing', undefined].includes(marks.get(cell.column));
+    const sums = sumsIn(marks) ?? (cells.some(isAdded) ? new Set<string>() : undefined);
+    return { line, cells: [...cells, ...absentCells(marks, cells, stored)], sums };
   }
 }
 
@@ -102,7 +118,7 @@ class Column {
     const format = {
       decimal: option('decimal', decimal) ?? this.#facts.decimal,
       dayFirst: option('dayFirst', dayFirst) ?? this.#facts.dayFirst,
-      usualDecimal: this.#usualDecimal,
+      usualDecimal: suggestsThousands(this.#facts) ? null : this.#usualDecimal,
       yearsFrom,
     };
     this.#formats = { field, format };

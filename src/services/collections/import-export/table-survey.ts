@@ -10,12 +10,44 @@ import type { Table } from './table-header.ts';
 export interface ColumnFacts {
   decimal: Known<Decimal> | null;
   dayFirst: Known<boolean> | null;
+  /** Whether a cell is a date such as 25.1.2027. Those countries write a decimal comma. */
+  hasDottedDate: boolean;
+  /** Whether a cell is an integer without any sign between its digits, such as 980. */
+  hasInteger: boolean;
+  /** Whether a cell has three digits behind its sign, of which the last is 0, such as 1.250. */
+  hasRoundGroup: boolean;
+  /** Whether a cell has three digits behind its sign, and a currency. */
+  hasMoneyGroup: boolean;
   /** The type that exported rows mark the column with. It also holds for rows that were added to the file. */
   storedType: StoredType | undefined;
 }
 
 export function noFacts(): ColumnFacts {
-  return { decimal: null, dayFirst: null, storedType: undefined };
+  return {
+    decimal: null,
+    dayFirst: null,
+    hasDottedDate: false,
+    hasInteger: false,
+    hasRoundGroup: false,
+    hasMoneyGroup: false,
+    storedType: undefined,
+  };
+}
+
+/** Money rarely has three decimals, and a program that pads 1.25 to 1.250 also writes 980.000. */
+export function suggestsThousands(facts: ColumnFacts): boolean {
+  return facts.hasMoneyGroup || (facts.hasRoundGroup && facts.hasInteger);
+}
+
+/** Longer cells are neither numbers nor dates. */
+const HINT_LENGTH_MAX = 80;
+
+function noteHints(facts: ColumnFacts, text: string): void {
+  if (text.length > HINT_LENGTH_MAX) return;
+  facts.hasDottedDate ||= /^\d{1,2}\. ?\d{1,2}\. ?\d{4}\b/.test(text);
+  facts.hasInteger ||= /^\D*\d+\D*$/.test(text);
+  facts.hasRoundGroup ||= /\d[.,]\d\d0(?!\d)/.test(text);
+  facts.hasMoneyGroup ||= /\d[.,]\d{3}(?!\d)/.test(text) && /\p{Sc}/u.test(text);
 }
 
 /** The first pass over a table: refuses lines that do not fit the header, and collects the facts of each column. */
@@ -44,6 +76,7 @@ export async function surveyTable(
       if (mark === 'string') continue;
       column.decimal ??= known(decimalOf(text), text, line);
       column.dayFirst ??= known(dayFirstOf(text), text, line);
+      noteHints(column, text);
     }
   }
   widths.end();

@@ -25,7 +25,7 @@ export type Need = 'any' | 'scalar' | 'comparable' | 'number' | 'condition' | 't
 
 type Apply = (values: readonly Datum[]) => Datum;
 
-/** An operator or a scalar function with the semantics of SQLite. */
+/** An operator or a scalar function with the semantics of SQLite, except that `/` and `%` are exact. */
 export interface OperationRule {
   readonly need: Need;
   /** The types of the result. `operands`: any type of an operand. */
@@ -88,13 +88,14 @@ function arithmetic(
   return rule('number', NUMBER, strict(apply));
 }
 
-/** SQLite truncates both operands of `%` to integers. */
-function remainder(left: Datum, right: Datum): Datum {
+/** As in JavaScript, because a row cannot tell 7 from 7.0. Integers that divide evenly give an integer. */
+function divide(left: Datum, right: Datum): Datum {
   const a = toNumeric(left);
   const b = toNumeric(right);
-  if (truncate(b) === 0n) return null;
-  const rest = truncate(a) % truncate(b);
-  return typeof a === 'bigint' && typeof b === 'bigint' ? rest : Number(rest);
+  if (Number(b) === 0) return null;
+
+  const isEven = typeof a === 'bigint' && typeof b === 'bigint' && a % b === 0n;
+  return isEven && isInt64(a / b) ? a / b : finite(Number(a) / Number(b));
 }
 
 function truncate(number: bigint | number): bigint {
@@ -175,8 +176,8 @@ export const OPERATIONS: Readonly<Record<string, OperationRule>> = {
   '+': arithmetic((a, b) => a + b, (a, b) => a + b),
   '-': arithmetic((a, b) => a - b, (a, b) => a - b),
   '*': arithmetic((a, b) => a * b, (a, b) => a * b),
-  '/': arithmetic((a, b) => (b === 0n ? null : a / b), (a, b) => (b === 0 ? null : a / b)),
-  '%': rule('number', NUMBER, strict(remainder)),
+  '/': rule('number', NUMBER, strict(divide)),
+  '%': arithmetic((a, b) => (b === 0n ? null : a % b), (a, b) => (b === 0 ? null : a % b)),
   negate: rule('number', NUMBER, strict(negate)),
   plus: rule('number', NUMBER, strict(toNumeric)),
   '||': rule('scalar', TEXT, strict((a, b) => toText(a) + toText(b))),

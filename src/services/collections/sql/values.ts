@@ -2,7 +2,7 @@ import type { Value } from '../../../index.ts';
 import { compareKeys } from '../model/sort-key.ts';
 
 /**
- * A value that can be compared. A bigint is SQLite's INTEGER and a number its REAL: the two divide differently.
+ * A value that can be compared. A bigint is SQLite's INTEGER and a number its REAL.
  * Booleans count as 0 and 1, and stay booleans in results.
  */
 export type Scalar = null | boolean | bigint | number | string;

@@ -7,6 +7,7 @@ import {
   orderInScope,
   planQuery,
   readConditions,
+  unboundedField,
   withoutFilter,
   type Plan,
   type QuerySpec,
@@ -44,7 +45,8 @@ export function queryOf(
 ): QueryOptions {
   const query = readWhere(conditions, scan);
   checkQueryFields(context, Object.keys(conditions as object));
-  return query;
+  const unbounded = unboundedField(conditions as object);
+  return unbounded === undefined ? query : { ...query, unbounded };
 }
 
 /** Reads the arguments of `orderBy`. `options` may be a direction as in SQL. */

@@ -106,4 +106,6 @@ export interface RowsDetails {
 export interface QueryOptions extends QuerySpec {
   readonly isReversed: boolean;
   readonly isScanAllowed: boolean;
+  /** A field whose range has no bound. Reads take it for an empty filter, but a deletion refuses it. */
+  readonly unbounded?: string;
 }

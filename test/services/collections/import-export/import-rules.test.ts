@@ -94,6 +94,23 @@ for (const [kind, wrap] of [
       expect(await refusal(fields, 'id,n\n1,')).to.match(/^line 2: n/);
     });
 
+    it('refuses 1.250 where the file speaks against its guess, or gives it no basis', async () => {
+      const fields = { a: number, b: number };
+      for (const body of ['1,1.125,"12,50"', '1,1.125 €,2', '1,1.250,2\n2,980,2']) {
+        expect(await refusal(fields, `id,a,b\n${body}`), body).to.match(/ambiguous.*decimal/);
+      }
+      const single = imported(wrap(v.object({ id: number })), 'id\n1.125');
+      expect(await messageOf(single)).to.match(/ambiguous.*decimal/);
+      expect(await read(fields, 'id,a,b\n1,1.125,2')).to.deep.equal([{ id: '1', a: 1.125, b: 2 }]);
+    });
+
+    it('joins no lines at ditto marks', async () => {
+      for (const body of ['2,b,"\n3,c,"', '2,",b\n3,",c']) {
+        const file = `id,a,b\n1,x,y\n${body}\n`;
+        expect(await refusal({ a: text, b: text }, file), body).to.match(/^line 3: .*ditto/);
+      }
+    });
+
     it('refuses shifted lines', async () => {
       const fields = { name: text, note: v.optional(text) };
       expect(await refusal(fields, 'id,name,note\n1,a,\n2,b,c,')).to.match(/^line 3: .*more cells/);
@@ -168,7 +185,11 @@ describe('an import', () => {
     const prices = collection(new MemoryStore(), 'prices', { row });
     await prices.insert({ id: 'a', price: 3.5 });
     const file = await (await exportFile(prices, { format: 'csv' })).text();
-    expect(await imported(row, `${file}b,400,`)).to.deep.equal([
+    for (const edited of [`${file}b,400,`, file.replace('a,350', 'a,-350')]) {
+      expect(await messageOf(imported(row, edited))).to.match(/changed after its export.*stored/);
+    }
+    expect(await imported(row, file.replace('a,350', 'b,350'))).to.deep.equal([{ id: 'b', price: 350 }]);
+    expect(await imported(row, `${file}b,400,`, { stored: true })).to.deep.equal([
       { id: 'a', price: 350 },
       { id: 'b', price: 400 },
     ]);

@@ -91,6 +91,21 @@ describe('a returning offline copy', () => {
       expect(sent.count, 'after a break').to.be.below(0.2 * RUN_ROW_COUNT);
     }));
 
+  it('neither answers a read nor refuses a write from the last visit while it connects', () =>
+    Household.withHost(async (household, host) => {
+      const own = notesOf(host, false);
+      await own.insertAll(rowsOf(2));
+      const [browser, first] = await household.open('ann', GUEST);
+      await copyIn(first);
+      browser.close(first);
+      await own.insert({ id: 7, text: 'new' });
+      await own.delete(1);
+
+      const notes = notesOf(await browser.open(first));
+      const [found] = await Promise.all([notes.get(7), notes.insert({ id: 1, text: 'again' })]);
+      expect(found).to.deep.equal({ id: 7, text: 'new' });
+    }));
+
   it('arrives once over a line on which a run takes half a minute, and edits leave before it', () =>
     Household.run(
       async household => {

@@ -62,9 +62,9 @@ describe('the result of a query', () => {
     assert.deepEqual(await sql`SELECT tags FROM ${tasks} LIMIT 1`, [{ tags: ['home'] }]);
   });
 
-  it('divides whole numbers as integers, unless their column has fractions', async () => {
-    assert.deepEqual(await sql`SELECT id / 2 a, id / 2.0 b, cost / 2 c FROM ${tasks} LIMIT 1`, [
-      { a: 0, b: 0.5, c: 1.5 },
+  it('divides exactly, whatever other rows the column has', async () => {
+    assert.deepEqual(await sql`SELECT id / 2 a, id / 2.0 b, cost / 2 c, 7.5 % 2 d, id / 0 e FROM ${tasks} LIMIT 1`, [
+      { a: 0.5, b: 0.5, c: 1.5, d: 1.5, e: null },
     ]);
   });
 

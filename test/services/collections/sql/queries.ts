@@ -276,7 +276,8 @@ export class QueryGenerator {
   }
 
   readonly #numbers = (of: (kind: Kind) => string): (() => string)[] => {
-    const operator = (): string => this.#pick('+', '-', '*', '/', '%');
+    // SQLite truncates the operands of `%`, so engine.test.ts has that operator.
+    const operator = (): string => this.#pick('+', '-', '*', '/', '/');
     return [
       () => `${of('number')} ${operator()} ${of('number')}`,
       () => `${of('number')} ${operator()} ${of('number')} ${operator()} ${of('number')}`,

@@ -71,6 +71,7 @@ function askSqlite(database: Database, { text, values }: GeneratedQuery): unknow
   const statement = text
     .replaceAll('@', '')
     .replaceAll('ILIKE', 'REGEXP')
+    .replaceAll(' / ', ' * 1.0 / ') // SQLite would divide integers as integers.
     .replaceAll(/IN (?:\(\?(\d+)\)|\?(\d+))|\?(\d+)/g, (_, enclosed, bare, single) => {
       const cells = [values[Number(enclosed ?? bare ?? single)] ?? null].flat();
       const list = cells.map(place).join();

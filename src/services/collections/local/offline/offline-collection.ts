@@ -10,7 +10,7 @@ import { rowOrderOf } from '../../support/query-steps.ts';
 import type { OfflineReadOptions, QueryOptions, ReadOptions } from '../../support/query-types.ts';
 import type { RowCopy } from '../../support/row-copy.ts';
 import { hasFunction } from '../../support/row-steps.ts';
-import type { StoreCallOptions } from '../../support/store.ts';
+import { lineageOf, type StoreCallOptions } from '../../support/store.ts';
 import { inTime, PATIENCE_MS, unlessAborted, within } from '../../support/waiting.ts';
 import { pendingOf } from '../pending-writes.ts';
 import { leftError } from './disk/errors.ts';
@@ -73,6 +73,10 @@ export class OfflineCollection implements Rows {
 
   get #isOnline(): boolean {
     return this.#ports.synchronizer.status === 'online';
+  }
+
+  get #isConnecting(): boolean {
+    return this.#ports.synchronizer.status === 'connecting';
   }
 
   copy(): RowCopy {
@@ -148,6 +152,7 @@ export class OfflineCollection implements Rows {
         isWithoutCopy: this.#ports.hasLeft() || table.isTooLarge,
         ...{ isOptimistic, isPaged, isBehind },
         isOnline: this.#isOnline || table.lacksOwnWrites, // The ring has answered that write.
+        isConnecting: this.#isConnecting,
         hasCopy: table.hasCopy || isRefused(),
         ...facts,
       });
@@ -169,7 +174,8 @@ export class OfflineCollection implements Rows {
     if (chosen === 'network') return null;
     if (isRefused()) throw table.failure;
     if (chosen === 'either') {
-      const reading = this.#context.use(rows => rows.read(query, window, options));
+      const asked = this.#context.use(rows => rows.read(query, window, options));
+      const reading = this.#isConnecting ? this.#whileConnecting(asked) : asked;
       const page = await this.#readInTime(reading, untilMs - environment.now(), signal);
       this.#doubt(page?.rows ?? []);
       if (page) return page;
@@ -268,7 +274,7 @@ export class OfflineCollection implements Rows {
     const isDone = (): boolean => (mirror.meta?.settled ?? 0) >= last;
     const check = (): void => {
       const { status, hasWork } = synchronizer;
-      const isComing = status === 'online' || (status === 'connecting' && !table.hasCopy);
+      const isComing = status === 'online' || status === 'connecting';
       if (isDone() || !isComing || (!hasWork && last < Infinity)) ended.reach();
     };
     table.listeners.add(check);
@@ -303,9 +309,30 @@ export class OfflineCollection implements Rows {
     if (this.#isOnline) await within(environment, synchronizer.nextRound(), PATIENCE_MS);
   }
 
+  /**
+   * The network's answer to a page that is connecting; null once the page knows that it is offline. An answer from another
+   * lineage than the copy's waits for the first round, which finds out whether that has this browser's data.
+   */
+  #whileConnecting(reading: Promise<RowPage>): Promise<RowPage | null> {
+    const { mirror, synchronizer } = this.#ports;
+    const answer = new Deferred<RowPage | null>();
+    const takeAnswer = (): void => void reading.then(page => answer.reach(page), error => answer.fail(error));
+
+    const check = (): void => {
+      if (this.#isOnline) takeAnswer();
+      else if (synchronizer.status !== 'connecting') answer.reach(null);
+    };
+    const onAnswer = (): void => {
+      if (mirror.meta?.lineage === lineageOf(this.#context.store)) takeAnswer();
+    };
+    this.#table.listeners.add(check);
+    reading.then(onAnswer, takeAnswer);
+    return answer.reached.finally(() => this.#table.listeners.delete(check));
+  }
+
   /** Null if the ring does not answer soon, or refuses a query that the copy can answer. */
   async #readInTime(
-    reading: Promise<RowPage>,
+    reading: Promise<RowPage | null>,
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<RowPage | null> {

@@ -109,6 +109,15 @@ export function readConditions(conditions: unknown): Pick<QuerySpec, 'equal' | '
   return { equal, ranges };
 }
 
+/** The first field with a range whose bounds are all undefined. `readConditions` leaves such a range out. */
+export function unboundedField(conditions: object): string | undefined {
+  const isUnbounded = ([, condition]: [string, unknown]): boolean =>
+    typeof condition === 'object' &&
+    condition !== null &&
+    Object.values(condition).every(bound => bound === undefined);
+  return Object.entries(conditions).find(isUnbounded)?.[0];
+}
+
 /** Returns each value once, in one order. */
 function checkList(field: string, given: { readonly in: unknown }): OneOf {
   if (!Array.isArray(given.in) || Object.keys(given).length > 1) {

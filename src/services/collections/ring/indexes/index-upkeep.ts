@@ -5,7 +5,7 @@ import { CollectionError } from '../../model/errors.ts';
 import { isFolded } from '../../model/folded.ts';
 import { buildIndexes } from './index-builder.ts';
 import { clearDropped } from './index-removal.ts';
-import { findIndex, type IndexDeclaration, type SchemaRecord } from '../layout.ts';
+import { findIndex, type IndexDeclaration, type IndexRecord, type SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import type { OnRun } from '../runs/sorted-map.ts';
 import type { StoreCallOptions } from '../../support/store.ts';
@@ -88,9 +88,32 @@ export class IndexUpkeep {
     options: StoreCallOptions,
     onRun?: OnRun,
   ): Promise<boolean> {
+    const { layout } = this.#context;
     const declared = this.backlogOf(index);
-    const backlog = declared && findIndex(await this.#context.layout.schema(1, options), declared);
-    if (!backlog) return true;
+    if (!declared) return true;
+
+    const schema = await layout.schema(1, options);
+    const backlog = findIndex(schema, declared);
+    if (!backlog) return false;
+
+    // Later pages drop the oldest backlog, and clear it. So a drain counts only if its backlog is still there afterwards.
+    const isKept = async (): Promise<boolean> =>
+      findIndex(await layout.readSchema(options), declared)?.id === backlog.id;
+    const isNewest = schema.indexes.findLast(({ wants }) => wants) === backlog;
+    try {
+      return (await this.#drain(index, backlog, options, onRun)) && (isNewest || (await isKept()));
+    } catch (error) {
+      if (codeOf(error) !== 'busy' || (await isKept())) throw error;
+      return false;
+    }
+  }
+
+  async #drain(
+    index: IndexDeclaration,
+    backlog: IndexRecord,
+    options: StoreCallOptions,
+    onRun: OnRun | undefined,
+  ): Promise<boolean> {
     if (!backlog.isReady) {
       // The index itself is complete, so the page has no reason to expect `index-building`: wait.
       const { timeoutMs = Infinity, signal } = options;

@@ -87,7 +87,9 @@ async function readBacklog(
 ): Promise<boolean> {
   const backlog = backlogOf(context, source);
   const { index } = source;
-  if (!backlog || !index) return false;
+  if (!index) return false;
+  // Later versions have dropped the backlog, so any row may be in the wrong place.
+  if (!backlog) return context.backlogOf(index) !== null;
   if (!backlog.isReady) throw unusable(context.name, index, backlog);
   const listed = await entriesIn(tx, context.layout.entries(backlog), BACKLOG);
   if (listed.length > LISTED_MAX) await context.catchUp(index, {}); // The transaction then runs again.

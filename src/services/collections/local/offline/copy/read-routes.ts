@@ -13,6 +13,8 @@ export interface ReadFacts {
   /** The copy is refused, or complete. A refused one answers with its error. */
   readonly hasCopy: boolean;
   readonly isOnline: boolean;
+  /** The first round of this visit has not ended, so the copy may be as old as the last visit. */
+  readonly isConnecting: boolean;
 }
 
 /** `current copy` is marked as local only while there is no connection. `either`: the copy, unless the network answers soon. */
@@ -23,10 +25,10 @@ const ROUTES: readonly (readonly [holds: (facts: ReadFacts) => boolean, route: R
   [facts => facts.isWithoutCopy, 'network'],
   [facts => facts.isLinearizable, 'network'],
   [facts => facts.isOptimistic, 'current copy'],
-  [facts => facts.isPaged, 'current copy'],
+  [facts => facts.isPaged && !(facts.isConnecting && facts.hasCopy), 'current copy'],
   [facts => facts.isBehind, 'copy'],
   [facts => !facts.hasCopy, 'network'],
-  [facts => facts.isOnline, 'either'],
+  [facts => facts.isOnline || facts.isConnecting, 'either'],
 ];
 
 export function routeOf(facts: ReadFacts): Route {
