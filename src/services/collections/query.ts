@@ -182,6 +182,6 @@ function forReader(options: ReadOptions, isInside = false): OfflineReadOptions {
   return { ...options, isInside };
 }
 
-function plain({ equal, ranges, unbounded: _, ...others }: QueryOptions): object {
+function plain({ equal, ranges, ...others }: QueryOptions): object {
   return { ...others, equal: Object.fromEntries(equal), ranges: Object.fromEntries(ranges) };
 }

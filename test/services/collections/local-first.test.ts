@@ -178,7 +178,7 @@ describe('localFirst', () => {
       const reports = reportsOf(shifts.where({}));
       const states = statesOf(live(ring, board, LOCAL_FIRST));
       await world.sim.sleep(WAIT_MS);
-      expect(reports).to.deep.equal(['local 0,1,2']);
+      expect(reports).to.deep.equal(['local 1,2']);
       await meet();
       await world.until(() => !states.at(-1)?.isLocal, WAIT_MS);
       expect(states.map(({ value, isLocal }) => [value?.length, isLocal])).to.deep.equal([

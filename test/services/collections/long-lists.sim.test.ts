@@ -100,16 +100,16 @@ describe('a list without a size', function () {
       await sim.sleep(3_000);
 
       const read = countReadRows(sim);
-      let isWriting = true;
+      const end = new AbortController();
       const writing = [a, b].map(async (ring, own) => {
         const rows = collection<Row>(ring, 'chat');
-        for (let count = 1; isWriting && count < 1_000; count++) {
+        for (let count = 1; !end.signal.aborted && count < 1_000; count++) {
           await rows.update(idOf(own * 2_000), { text: String(count) });
         }
       });
       await sim.sleep(3_000);
       expect(list.rows[0]?.text, 'an edit shows while the writers go on').not.to.equal('');
-      isWriting = false;
+      end.abort();
       await Promise.all(writing);
       // The writers look at their own two runs now and then.
       expect(read.count).to.be.below(6_000);

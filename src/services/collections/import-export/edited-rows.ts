@@ -45,7 +45,11 @@ export async function withEditsValidated(
     const text = 'restore the cell, or set { stored: true } to take all values as stored ones';
     const fields = changed.map(({ field }) => field);
     const advice = marked.length > 0 && { advice: ['stored', text] as const };
-    return new FileError(line, `the row was changed after its export: ${problem}`, { ...advice, fields, cause });
+    return new FileError(line, `the row was changed after its export: ${problem}`, {
+      ...advice,
+      fields,
+      cause,
+    });
   };
   const validator = { schema, parts: partsOf(schema) };
   const apply = (before: Fields, changes: Fields): Promise<Fields> =>

@@ -5,7 +5,16 @@ import { FileError, quote } from './file-error.ts';
 import type { ImportFileOptions } from './options.ts';
 import { parseJson } from './plain-value.ts';
 import type { Cell, Fields, FileRecord } from './row-reader.ts';
-import { isSums, MARKS, NO_MARKS, readMarks, storedTypeOf, sumsIn, WHOLE_ROW, type Marks } from './stored-marks.ts';
+import {
+  isSums,
+  MARKS,
+  NO_MARKS,
+  readMarks,
+  storedTypeOf,
+  sumsIn,
+  WHOLE_ROW,
+  type Marks,
+} from './stored-marks.ts';
 
 export interface JsonObject {
   /** The line of its opening brace. */
@@ -104,7 +113,9 @@ export function jsonRecord(
 /** Cells for the marks that say a field is absent, where the record has no cell of that name. */
 export function absentCells(marks: Marks, cells: readonly Cell[], stored?: boolean): Cell[] {
   const absent = [...marks].flatMap(([column, type]) =>
-    type === 'missing' && !isSums(column) && !cells.some(cell => cell.column === column) ? column : [],
+    type === 'missing' && !isSums(column) && !cells.some(cell => cell.column === column)
+      ? column
+      : [],
   );
   if (stored) absent.push(WHOLE_ROW);
   return absent.map(column => ({

@@ -116,7 +116,9 @@ class OlderRowReader {
     const record = jsonRecord({ line, fields }, this.#marking);
     // `upgrade` may have moved a changed value to any field.
     const isChecked = isEdited && this.#options.stored === undefined;
-    return isChecked ? this.#edited.read({ ...record, sums: new Set() }) : this.#current.read(record);
+    return isChecked
+      ? this.#edited.read({ ...record, sums: new Set() })
+      : this.#current.read(record);
   }
 
   async #upgrade(line: number, old: Fields): Promise<Fields> {

@@ -63,7 +63,9 @@ export class TableRecords {
 
     // A cell that is stored only because its column is was written after the export.
     const isAdded = (cell: Cell): boolean =>
-      cell.isStored && !cell.isEmpty && ['null', 'missing', undefined].includes(marks.get(cell.column));
+      cell.isStored &&
+      !cell.isEmpty &&
+      ['null', 'missing', undefined].includes(marks.get(cell.column));
     const sums = sumsIn(marks) ?? (cells.some(isAdded) ? new Set<string>() : undefined);
     return { line, cells: [...cells, ...absentCells(marks, cells, stored)], sums };
   }

@@ -16,8 +16,9 @@ export function keepIdentity<Row>(
   const shared = rows.map((row, at) => {
     const before = idOf(row) === undefined ? former[at] : byId.get(idOf(row));
     // The application may have changed the returned row in place.
-    if (before && returnedAs.get(row as object) === before && isSameValue(before, row))
+    if (before && returnedAs.get(row as object) === before && isSameValue(before, row)) {
       return before;
+    }
 
     const result = shareParts(before, row, [key]);
     returnedAs.set(row as object, result);

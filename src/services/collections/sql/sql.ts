@@ -5,6 +5,7 @@ import { contexts, environmentOfCollection } from '../support/backend.ts';
 
 /**
  * Runs a `SELECT` over the copies of its collections in this tab, and resolves to the rows that SQLite would return.
+ * Unlike there, division is exact.
  * The first call loads the query engine and makes the copies. See docs/reference/sql.md for the supported subset.
  *
  * ```ts

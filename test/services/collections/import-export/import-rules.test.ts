@@ -188,7 +188,9 @@ describe('an import', () => {
     for (const edited of [`${file}b,400,`, file.replace('a,350', 'a,-350')]) {
       expect(await messageOf(imported(row, edited))).to.match(/changed after its export.*stored/);
     }
-    expect(await imported(row, file.replace('a,350', 'b,350'))).to.deep.equal([{ id: 'b', price: 350 }]);
+    expect(await imported(row, file.replace('a,350', 'b,350'))).to.deep.equal([
+      { id: 'b', price: 350 },
+    ]);
     expect(await imported(row, `${file}b,400,`, { stored: true })).to.deep.equal([
       { id: 'a', price: 350 },
       { id: 'b', price: 400 },

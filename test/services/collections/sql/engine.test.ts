@@ -63,9 +63,10 @@ describe('the result of a query', () => {
   });
 
   it('divides exactly, whatever other rows the column has', async () => {
-    assert.deepEqual(await sql`SELECT id / 2 a, id / 2.0 b, cost / 2 c, 7.5 % 2 d, id / 0 e FROM ${tasks} LIMIT 1`, [
-      { a: 0.5, b: 0.5, c: 1.5, d: 1.5, e: null },
-    ]);
+    assert.deepEqual(
+      await sql`SELECT id / 2 a, id / 2.0 b, cost / 2 c, 7.5 % 2 d, id / 0 e FROM ${tasks} LIMIT 1`,
+      [{ a: 0.5, b: 0.5, c: 1.5, d: 1.5, e: null }],
+    );
   });
 
   it('ignores the case of all letters only with ILIKE', async () => {

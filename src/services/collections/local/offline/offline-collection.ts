@@ -316,7 +316,11 @@ export class OfflineCollection implements Rows {
   #whileConnecting(reading: Promise<RowPage>): Promise<RowPage | null> {
     const { mirror, synchronizer } = this.#ports;
     const answer = new Deferred<RowPage | null>();
-    const takeAnswer = (): void => void reading.then(page => answer.reach(page), error => answer.fail(error));
+    const takeAnswer = (): void =>
+      void reading.then(
+        page => answer.reach(page),
+        error => answer.fail(error),
+      );
 
     const check = (): void => {
       if (this.#isOnline) takeAnswer();

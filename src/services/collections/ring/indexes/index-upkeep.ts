@@ -5,7 +5,12 @@ import { CollectionError } from '../../model/errors.ts';
 import { isFolded } from '../../model/folded.ts';
 import { buildIndexes } from './index-builder.ts';
 import { clearDropped } from './index-removal.ts';
-import { findIndex, type IndexDeclaration, type IndexRecord, type SchemaRecord } from '../layout.ts';
+import {
+  findIndex,
+  type IndexDeclaration,
+  type IndexRecord,
+  type SchemaRecord,
+} from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import type { OnRun } from '../runs/sorted-map.ts';
 import type { StoreCallOptions } from '../../support/store.ts';
