@@ -51,6 +51,7 @@ model, turnover and watchers. The layers and their options:
   vault             transactions while the runner of a vault is cut off or crashes, and the server restarts
   newcomers         the faults of vault, with offline rows, and new devices that write at once
   rest              the same, with a quiet spell before each fault, so that it finds the tabs at rest
+  founding          devices with default options come, go and lose their storage; no second network may confirm a write
   outage            browsers without a vault reload while the signaling server is down
   mishaps           the folder of a vault is lost or put back, snapshots are restored, and tabs close during repairs
     --log           print each arrival, mishap and write
@@ -229,6 +230,9 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   },
   rest: {
     run: async seed => (await import('./runtime/vault/storm.ts')).runWithQuietSpells(seed),
+  },
+  founding: {
+    run: async seed => (await import('./system/founding/storm.ts')).runStorm(seed),
   },
   outage: {
     run: async seed => (await import('./runtime/outage/storm.ts')).runStorm(seed),

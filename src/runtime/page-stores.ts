@@ -99,6 +99,7 @@ export class PageStores implements BrowserStores<HostedPeer> {
 
   giveUpOwn({ mayRemove }: { readonly mayRemove: boolean }): Promise<void> {
     const { store } = this.#options;
+    store.leaveMemory();
     return mayRemove ? store.destroy() : store.letGo();
   }
 
@@ -145,7 +146,7 @@ export class PageStores implements BrowserStores<HostedPeer> {
 
   async retire(lineage: string): Promise<void> {
     const { network, store } = this.#options;
-    if (store.kind === 'memory') return store.leaveMemory();
+    if (!store.isOnDisk) return; // `giveUpOwn` leaves a store in memory behind.
 
     for (const peer of await listStores(network)) {
       const place = await placeOf(network, peer);

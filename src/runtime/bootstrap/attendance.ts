@@ -181,6 +181,7 @@ export class Attendance<L extends FirstLink> {
       const claims = { holdsStore, isAlwaysOn, isAfresh, dropped, unwritten };
 
       const newsCount = this.#newsCount;
+      const askedMs = mark?.nowMs ?? 0;
       const answer = await this.#ask({ action: 'introduce', ...claims }, signal);
 
       if (answer.type === 'void') {
@@ -191,7 +192,7 @@ export class Attendance<L extends FirstLink> {
       if (answer.type === 'join' || answer.type === 'found') {
         // A server of 0.9.0 names no lineages, as it has no marks.
         const { lineages = [] } = answer;
-        if (newsCount === this.#newsCount) mark?.onIntroduced(lineages);
+        if (newsCount === this.#newsCount) mark?.onIntroduced(lineages, askedMs);
         if (answer.type === 'join') {
           return { role: 'joiner', contacts: answer.members.map(id => this.#contact(id)) };
         }
@@ -273,6 +274,7 @@ export class Attendance<L extends FirstLink> {
       let pauseMs = OTHER_LINEAGE_MS;
       try {
         const newsCount = this.#newsCount;
+        const askedMs = mark?.nowMs;
         const claims = { isAlwaysOn, reached: this.#reached, mark: mark?.claim };
         const answer = await this.#askOnce({ action: 'register', ...claims }, signal);
         if (answer.type !== 'registered') throw mismatch();
@@ -284,7 +286,7 @@ export class Attendance<L extends FirstLink> {
         // A grant holds for good. Any other answer holds only until there are news.
         const { mark: standing = 'own' } = answer;
         if (standing !== 'own' && newsCount !== this.#newsCount) continue;
-        if (this.#take(standing) === 'done') return;
+        if (this.#take(standing, askedMs) === 'done') return;
       } catch (error) {
         if (error instanceof NotConnected) return line.reopen();
         mark?.onFailure(error);
@@ -295,9 +297,9 @@ export class Attendance<L extends FirstLink> {
   }
 
   /** Takes the server's word on the page's lineage. `again`: the page is not listed, and has to go on asking. */
-  #take(standing: MarkStanding): 'done' | 'again' {
+  #take(standing: MarkStanding, askedMs?: number): 'done' | 'again' {
     const { mark, onGivenWay } = this.#options;
-    mark?.onStanding(standing);
+    mark?.onStanding(standing, askedMs);
     if (standing !== 'other') return 'done';
     if (!mark?.giveWay()) return 'again';
 

@@ -118,7 +118,7 @@ export class OwnStore {
     return true;
   }
 
-  /** Leaves the store in memory behind. After `letGo`, the page has that of a new peer. */
+  /** Leaves the store behind if it is in memory. After `letGo`, the page has that of a new peer. */
   leaveMemory(): void {
     this.#disk = new MemoryDisk();
   }

@@ -38,6 +38,10 @@ export class OpenPages {
     return this.#byHost.size;
   }
 
+  get all(): Page[] {
+    return [...this.#byHost.values()];
+  }
+
   /** The name of the network; null until a page joins. */
   get network(): string | null {
     return this.#network;
