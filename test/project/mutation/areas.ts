@@ -34,6 +34,7 @@ import { objectsArea } from './objects.ts';
 import { observersArea } from './observers.ts';
 import { dependenciesArea, offlineArea } from './offline.ts';
 import { outageArea } from './outage.ts';
+import { foundingArea } from './founding.ts';
 import { phonesArea } from './phones.ts';
 import { queuesArea } from './queues.ts';
 import { readLinksArea } from './read-links.ts';
@@ -95,6 +96,7 @@ export const AREAS: readonly Area[] = [
   crowdsArea,
   observersArea,
   alwaysOnArea,
+  foundingArea,
   phonesArea,
   backoffArea,
   outageArea,
