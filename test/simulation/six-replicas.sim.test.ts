@@ -1,4 +1,4 @@
-// Six replicas are the choice for crowds, so every layer runs its storm with them. More seeds:
+// Six replicas are the default, so every layer runs its storm with them. More seeds:
 // `npm run sim -- LAYER --seed 101 --count 25`.
 import { expect } from 'chai';
 import { runStorm as transactions } from '../core/transaction/storm.ts';
@@ -16,6 +16,7 @@ import { runStorm as objects } from '../services/objects/storm/storm.ts';
 import { runStorm as queues } from '../services/queues/simulated/storm.ts';
 import { runStorm as snapshots } from '../snapshots/storm.ts';
 import { degreeOf, SIX_REPLICAS_SEED } from '../support/degree.ts';
+import { long } from '../support/scale.ts';
 import type { StormReport } from '../support/storm.ts';
 import { allowWarning } from '../support/warnings.ts';
 import { runStorm as merges } from '../system/merges/storm.ts';
@@ -44,6 +45,9 @@ const STORMS: Record<string, (seed: number) => Report | Promise<Report>> = {
   management: seed => management(seed, { isShort: true }),
 };
 
+/** The storms that depend most on the placement of replicas. The others are long. */
+const SHORT = ['transactions', 'snapshots', 'merges', 'vault', 'mishaps'];
+
 describe('six replicas', function () {
   this.timeout(600_000);
   allowWarning(/rows of cards have lost to other rows with the same keys/);
@@ -54,7 +58,8 @@ describe('six replicas', function () {
   });
 
   for (const [name, run] of Object.entries(STORMS)) {
-    it(`pass the storm of ${name} (seed ${SIX_REPLICAS_SEED})`, async () => {
+    const declare = SHORT.includes(name) ? it : long(it);
+    declare(`pass the storm of ${name} (seed ${SIX_REPLICAS_SEED})`, async () => {
       const { violations } = await run(SIX_REPLICAS_SEED);
       expect(violations).to.deep.equal([]);
     });

@@ -12,8 +12,8 @@ import { CONTINUING, untilWhole, World } from '../../support/world.ts';
 
 /*
  * Goal: after `continueWithout({ forGood: true })` without some slots, a collection has exactly the rows of which a
- * copy is left, names the gaps, and works. Method: the replicas of several collections are spread over eight tabs, of
- * which one stays. It has half of the slots, so the collections lose different parts.
+ * copy is left, names the gaps, and works. Method: the four replicas of several collections are spread over eight tabs,
+ * of which one stays. It has half of the slots, so the collections lose different parts.
  */
 
 const ROW = v.object({ id: v.number(), rank: v.number() });
@@ -80,7 +80,11 @@ function isInGap(id: number, gaps: readonly RowGap[]): boolean {
 
 describe('a collection whose network continues for good without some slots', () => {
   it('is reported as wholly lost by an object that has never seen it, if another object of the tab has', () => {
-    const world = new World({ slotCount: 16, join: { ...CONTINUING, placement: 'spread' } });
+    const world = new World({
+      slotCount: 16,
+      degree: 4,
+      join: { ...CONTINUING, placement: 'spread' },
+    });
     const { sim } = world;
     const test = async (): Promise<void> => {
       const [ring, ...others] = await world.joinAll(8);
@@ -104,6 +108,7 @@ describe('a collection whose network continues for good without some slots', () 
   it('takes in lost rows that an earlier merge had brought, but no rescued row that was deleted since', () => {
     const world = new World({
       slotCount: 16,
+      degree: 4,
       join: { ...CONTINUING, mayFound: 'always', placement: 'spread' },
     });
     const { sim } = world;
@@ -156,6 +161,7 @@ describe('a collection whose network continues for good without some slots', () 
       const world = new World({
         seed,
         slotCount: 16,
+        degree: 4,
         join: { ...CONTINUING, placement: 'spread' },
       });
       const { sim } = world;
