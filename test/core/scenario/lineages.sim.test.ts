@@ -458,7 +458,11 @@ describe('networks of one name that were founded apart (simulated)', () => {
       'the younger one asks',
     ).to.equal(true);
     sim.run(2_000);
+    // The server names members of both networks. In this story the tab finds its own.
+    for (const stranger of sides[1] ?? []) sim.block(last.id, stranger);
     sim.restart(last);
+    sim.run(3_000);
+    sim.heal();
     expectOne(world);
   });
 

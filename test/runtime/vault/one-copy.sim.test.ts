@@ -129,7 +129,8 @@ describe("a browser's copy of a vault", () => {
     'replaces a cell and a standby copy only when it is complete',
     inHome(async home => {
       const { sim } = home;
-      const ann = await home.open({ vault: false });
+      // Four are owners, and the fifth has a standby copy.
+      const ann = await home.open({ vault: false, replicationDegree: 4 });
       const tabs = [ann];
       for (let i = 0; i < 4; i++) tabs.push(await home.open({ ...MEMBER, vault: false }));
       await ann.put('k', 1);
