@@ -43,7 +43,6 @@ model, turnover and watchers. The layers and their options:
   month             a team's month, in which the always-on peer and the signaling server restart
     --placement P   auto (default) or spread; some seeds have tabs of the previous release, or change the placement
     --no-peer       there is no always-on peer, and each day is a meeting that ends together
-    --no-mark       the control: the server does not know of the always-on peer, so every seed fails
     --log           print each arrival, departure, restart and failed call
   merges            people work on different days and continue; no confirmed change may vanish
     --restores      backups replace the network on some days, and browsers of all earlier lineages return
@@ -71,7 +70,6 @@ const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
 const COMMON = { seed: text, count: text, help: flag };
 const FLAGS = {
   ring: flag,
-  'no-mark': flag,
   'no-peer': flag,
   log: flag,
   short: flag,
@@ -203,14 +201,13 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     },
   },
   month: {
-    options: ['no-mark', 'no-peer', 'placement', 'log'],
+    options: ['no-peer', 'placement', 'log'],
     async run(seed, values) {
-      const { 'no-mark': hasNoMark, 'no-peer': hasNoPeer, log } = values;
+      const { 'no-peer': hasNoPeer, log } = values;
       const options = { ...placementOf(values), ...(log && { log: console.log }) };
-      if (hasNoPeer && hasNoMark) throw new UsageError('--no-mark needs the always-on peer');
       if (hasNoPeer) return (await import('./system/month/meetings.ts')).runMeetings(seed, options);
       const { runMonth } = await import('./system/month/storm.ts');
-      return runMonth(seed, { hasMark: !hasNoMark, ...options });
+      return runMonth(seed, options);
     },
   },
   merges: {

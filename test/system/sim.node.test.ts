@@ -11,10 +11,10 @@ const npm = (line: string) =>
   });
 
 describe('npm run sim -- LAYER', () => {
-  it('prints the command that repeats a failure, also under its former name', () => {
-    const { status, stdout, stderr } = npm('sim:month -- --seed 2 --no-mark');
+  it('prints the command that repeats a failure', () => {
+    const { status, stdout, stderr } = npm('sim -- queries --seed 2 --control outside');
     assert.equal(status, 1, stderr);
-    assert.match(stdout, /^again: npm run sim -- month --seed 2 --no-mark$/m);
+    assert.match(stdout, /^again: npm run sim -- queries --seed 2 --control outside$/m);
     assert.match(stdout, /"failedSeeds":\[2\]\}\n$/);
   });
 

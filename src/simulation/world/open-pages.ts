@@ -129,8 +129,9 @@ export class OpenPages {
 
     const formerHosts = [...page.formerHosts, ...(this.#formerHosts.get(other) ?? [])];
     page.formerHosts.splice(0, Infinity, ...new Set(formerHosts.filter(host => host !== other)));
-    for (const hosts of this.#formerHosts.values())
+    for (const hosts of this.#formerHosts.values()) {
       if (hosts.includes(other)) hosts.splice(hosts.indexOf(other), 1);
+    }
     this.#formerHosts.delete(own);
     this.#successors.delete(other);
     other.isSetAside = false;

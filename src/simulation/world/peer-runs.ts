@@ -293,12 +293,14 @@ export class PeerRuns {
   bringBack(host: SimulatedPeer, own: PeerRun): PeerRun {
     const isAdopted = !host.isSetAside && this.holders.adopt(host, own);
     const run = this.start(host, null, null);
-    if (run.peer.ring.state.standing === 'idle')
+    if (run.peer.ring.state.standing === 'idle') {
       this.contacts.found(run, run.peer.formerPlace?.position ?? null);
+    }
 
     // Without a holder, a peer of a closed tab hands its cells over.
-    if (!isAdopted && !host.isSetAside)
+    if (!isAdopted && !host.isSetAside) {
       this.#parts.time.after(ADOPTION_MS, () => this.#leaveOnceThere(host));
+    }
     return run;
   }
 

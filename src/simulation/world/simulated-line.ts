@@ -10,11 +10,20 @@ import {
 import type { DeskAnswer } from '../../runtime/rendezvous/desk.ts';
 import { Deferred, deadline, unlessAborted, withSignals } from '../../runtime/wait.ts';
 import type { EventLoop } from './event-loop.ts';
+import type { Network } from './network.ts';
 import type { Page } from './page.ts';
-import { RECONNECT_MS, type ServerProcess, type Socket } from './simulated-signaling.ts';
-import type { WorldParts } from './world-parts.ts';
+import {
+  RECONNECT_MS,
+  type ServerProcess,
+  type SimulatedSignaling,
+  type Socket,
+} from './simulated-signaling.ts';
+import type { Timeline } from './timeline.ts';
 
-export type LineWorld = Pick<WorldParts, 'time' | 'network' | 'signaling'> & {
+export type LineWorld = {
+  readonly time: Timeline;
+  readonly network: Network;
+  readonly signaling: SimulatedSignaling;
   readonly loop: EventLoop;
 };
 
@@ -102,8 +111,9 @@ export class SimulatedLine {
 
   /** The network has been partitioned or healed. */
   onRerouted(): void {
-    if (this.#process && this.#process !== this.#reachedProcess())
+    if (this.#process && this.#process !== this.#reachedProcess()) {
       this.#page.post(() => this.reopen());
+    }
   }
 
   async ask(request: SignalingRequest, signal: AbortSignal): Promise<SignalingAnswer> {

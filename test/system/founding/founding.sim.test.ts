@@ -116,7 +116,9 @@ describe('a network with default options', () => {
       const bob = await sim.join(JOIN);
       await bob.put('seat', 'Bob');
 
+      // The page's own code runs before it finds its websocket closed.
       const reading = ann.get('seat');
+      await sim.sleep(1);
       sim.unlock(ann);
       expect(await reading).to.equal('Bob');
     }),

@@ -107,11 +107,12 @@ class FoundingStorm {
     const sim = this.#sim;
     const { random } = device;
     const { joined, tab } = this.#open(device);
-    let isOver = false;
 
     const working = async (): Promise<void> => {
       const ring = await joined;
-      for (let count = 0; ring && !isOver && count < 20; count++) {
+      if (!ring) return;
+
+      for (let count = 0; count < 20 && sim.isOpen(ring); count++) {
         const mayWrite = sim.nowMs >= this.#firstWriteMs && random.next() < 0.5;
         await this.#transact(device, ring, mayWrite);
         await sim.sleep(random.exponential(1_500));
@@ -126,7 +127,6 @@ class FoundingStorm {
     await this.#standStill(tab(), random);
     await sim.sleep(random.exponential(6_000));
 
-    isOver = true;
     device.tab = tab();
     if (random.next() < 0.3) sim.crash(device.tab);
     else sim.close(device.tab);
@@ -142,8 +142,9 @@ class FoundingStorm {
     this.#counts.visits += 1;
     const joining = sim.join({ ...JOIN, onObstacle }, known ? { tab: known } : { browser });
     const joined = joining.catch((error: { code?: string }) => {
-      if (!['signaling-unreachable', 'unreachable', 'timeout'].includes(error.code ?? ''))
+      if (!['signaling-unreachable', 'unreachable', 'timeout'].includes(error.code ?? '')) {
         throw error;
+      }
       return undefined;
     });
     const page = sim.openPages.at(-1)!;
@@ -229,8 +230,9 @@ class FoundingStorm {
       }
 
       const conflicts = (await ring?.conflicts().catch(this.#unlessLost)) ?? [];
-      if (conflicts.length > 0)
+      if (conflicts.length > 0) {
         this.#violations.push(`a merge has listed ${conflicts.length} conflicts`);
+      }
     }
   }
 }

@@ -3,7 +3,7 @@ import type { History } from './history.ts';
 
 const KEY = 'attendance';
 
-export const SECOND_NETWORK = 'a second network is writable';
+const SECOND_NETWORK = 'a second network is writable';
 
 /**
  * A counter that every page raises when it opens, as an application does that creates its data on first use. It shows

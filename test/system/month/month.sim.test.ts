@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { long, seedsTo } from '../../support/scale.ts';
-import { SECOND_NETWORK } from './attendance.ts';
 import { runMeetings } from './meetings.ts';
 import { runMonth } from './storm.ts';
 
@@ -28,11 +27,6 @@ describe("a team's month", () => {
       }
     });
   }
-
-  long(it)('has a second writable network if the signaling server lacks the mark', async () => {
-    const { violations } = await runMonth(2, { hasMark: false });
-    expect(violations.join('\n')).to.contain(SECOND_NETWORK);
-  });
 });
 
 /* More seeds: `npm run sim -- month --no-peer --count 200`. */

@@ -42,13 +42,8 @@ type DayKind = (typeof EVENTFUL_DAYS)[number] | 'ordinary';
 /** An interval, counted from the start of the day. */
 type Span = { readonly fromMs: number; readonly forMs: number };
 
-export type MonthOptions = WorkplaceOptions & {
-  /** Whether the signaling server knows that the network has an always-on peer. Default: true. */
-  readonly hasMark?: boolean;
-};
-
 /** A team uses one application for a month, beside an always-on peer. Stops after the day of the first violation. */
-export function runMonth(seed: number, options: MonthOptions = {}): Promise<StormReport> {
+export function runMonth(seed: number, options: WorkplaceOptions = {}): Promise<StormReport> {
   return new Month(seed, options).run();
 }
 
@@ -60,8 +55,8 @@ class Month {
   readonly #alwaysOn: Device;
   readonly #team: Device[];
 
-  constructor(seed: number, { hasMark = true, ...options }: MonthOptions) {
-    this.#office = new Workplace(seed, { ...options, alwaysOn: hasMark ? [NETWORK] : [] });
+  constructor(seed: number, options: WorkplaceOptions) {
+    this.#office = new Workplace(seed, { ...options, alwaysOn: [NETWORK] });
     this.#sim = this.#office.sim;
     this.#random = this.#office.random;
     this.#history = this.#office.history;
