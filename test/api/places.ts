@@ -36,6 +36,7 @@ export function inPlace(
       rings.push(await sim.join(JOIN, { browser: `browser ${rings.length}` }));
       await sim.sleep(300);
     }
+    await rings[0]!.put('begun', true); // A network's first write takes a further trip, for its mark.
     const number = place.endsWith('owner') ? 2 : 6;
     const holder = rings[number]!;
     const isSibling = place.startsWith('sibling');
