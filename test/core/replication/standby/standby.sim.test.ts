@@ -237,6 +237,8 @@ describe('continueWithout with standby copies', () => {
         await untilWhole(world.sim);
         const crashedMs = world.sim.nowMs;
         await crashOwners(meeting, newcomer);
+        // An owner that is not missed yet counts as having the data, of an unknown age.
+        await world.until(() => newcomer.missing?.peers.length === 4);
         await world.until(() => newcomer.missing?.copy?.lackingShare === 0);
         const earlierMs = newcomer.missing!.copy!.ageMs! - (world.sim.nowMs - crashedMs);
         assert.ok(earlierMs > -100 && earlierMs < 5_000, `${earlierMs}`);
