@@ -1,5 +1,6 @@
 import { accessArea } from './access.ts';
 import { alwaysOnArea } from './always-on.ts';
+import { marksArea } from './marks.ts';
 import { attachmentGuardsArea, attachmentPinsArea, attachmentTransferArea } from './attachments.ts';
 import { backoffArea } from './backoff.ts';
 import { broadcastsArea } from './broadcasts.ts';
@@ -97,6 +98,7 @@ export const AREAS: readonly Area[] = [
   observersArea,
   alwaysOnArea,
   foundingArea,
+  marksArea,
   phonesArea,
   backoffArea,
   outageArea,
