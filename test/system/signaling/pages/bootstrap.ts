@@ -4,6 +4,7 @@ import type {
   Introduction,
 } from '../../../../src/runtime/bootstrap/bootstrap.ts';
 import { openBootstrap } from '../../../../src/runtime/bootstrap/open-bootstrap.ts';
+import { OwnMark } from '../../../../src/runtime/bootstrap/own-mark.ts';
 import {
   ServerBootstrap,
   type ServerBootstrapConfig,
@@ -41,10 +42,21 @@ export class BootstrapLab {
     config = {},
   }: OpenOptions): void {
     const onTrace = (text: string): void => void this.traces.push(text);
+
+    // A page without a claim would count as one of 0.9.0, and mark the network. These pages never write.
+    const mark = new OwnMark({
+      notes: null,
+      isAfresh: false,
+      mayGiveWay: false,
+      newKeeper: () => crypto.randomUUID(),
+      wallMs: Date.now,
+    });
+    mark.onPlaced('lab', { wasPlaced: false });
+
     this.#bootstrap =
       isServerOnly && signaling !== null
-        ? new ServerBootstrap({ network, signaling, onTrace, config })
-        : openBootstrap({ network, signaling, localLinks, onTrace });
+        ? new ServerBootstrap({ network, signaling, onTrace, config, mark })
+        : openBootstrap({ network, signaling, localLinks, onTrace, mark });
     this.#bootstrap.onLink = link => this.#onNewcomer(link);
   }
 
