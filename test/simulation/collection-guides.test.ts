@@ -88,7 +88,13 @@ describe(`the examples of ${OFFLINE}`, () => {
   it('read, write and undo without a connection', () =>
     story(OFFLINE, async ann => {
       await ann.disconnect();
-      for (const part of ['isLocal', 'linearizable', 'optimistic', '// duplicate', 'UndoManager']) {
+      for (const part of [
+        'isLocal',
+        'linearizable',
+        'observe(show)',
+        '// duplicate',
+        'UndoManager',
+      ]) {
         await ann.follow(part);
       }
       assert.deepEqual(await ann.reconnect(), []);
