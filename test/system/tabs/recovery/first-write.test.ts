@@ -76,7 +76,7 @@ function visiting(
     );
 }
 
-describe('a network with default options', { concurrency: 2 }, () => {
+describe('a network with default options', () => {
   it(
     'books a seat of the demo once, and tells the new device for whom it waits',
     visiting(async (visits, ann, bob) => {
