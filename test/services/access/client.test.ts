@@ -47,11 +47,14 @@ for (const offline of [false, true]) {
       Club.run(async (club, post) => {
         const { db, id } = await club.admit('writer', { offline });
         const drawings: string[] = [];
-        db.comments
-          .where({})
-          .observe((rows, { pending }) => drawings.push(`${ids(rows).join('')}/${pending.size}`), {
-            optimistic: true,
-          });
+        db.comments.where({}).observe(
+          (rows, { pending, isLocal }) => {
+            // A copy may be shown before the client is online. It is drawn again then.
+            if (isLocal && drawings.length === 0) return;
+            drawings.push(`${ids(rows).join('')}/${pending.size}`);
+          },
+          { optimistic: true },
+        );
         await club.sim.sleep(1_000);
         await db.comments.insert(text('a', id));
         await club.sim.sleep(1_000);
