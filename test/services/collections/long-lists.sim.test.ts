@@ -99,7 +99,7 @@ describe('a list without a size', function () {
       const list = watch(collection<Row>(c, 'chat').where({}));
       await sim.sleep(3_000);
 
-      const read = countReadRows(sim);
+      list.newCount = 0;
       const end = new AbortController();
       const writing = [a, b].map(async (ring, own) => {
         const rows = collection<Row>(ring, 'chat');
@@ -111,8 +111,8 @@ describe('a list without a size', function () {
       expect(list.rows[0]?.text, 'an edit shows while the writers go on').not.to.equal('');
       end.abort();
       await Promise.all(writing);
-      // The writers look at their own two runs now and then.
-      expect(read.count).to.be.below(6_000);
+      // A reading would give all rows new objects.
+      expect(list.newCount).to.be.below(100);
     }));
 
   it('reads no rows for an edit in a crowd', () =>
