@@ -71,7 +71,10 @@ export function isExact(unsigned: string): boolean {
   return integer === undefined || integer === String(value) || BigInt(integer) === BigInt(value);
 }
 
-/** Removes currencies and the spaces or apostrophes between thousands. Brackets and a trailing minus are negative. */
+/**
+ * Removes currencies and the spaces or apostrophes between thousands. Brackets and a trailing minus are negative. A dash
+ * right behind the decimal sign stands for no cents, as in `12,-`.
+ */
 function partsOf(text: string): Parts | null {
   // Normalization would turn 5² into 52.
   if (text.length > LENGTH_MAX || /\p{No}/u.test(text)) return null;
@@ -83,6 +86,7 @@ function partsOf(text: string): Parts | null {
         .replace(/[\u2212\u2013]/, '-')
         .replace(/^([(+-]?)\s*\p{Sc}\s*|\s*\p{Sc}(\)?)$/u, '$1$2')
         .replaceAll(/(?<=(?<!\d)\d{1,3})[\s'’](?=\d{3}(?!\d))/g, '')
+        .replace(/(?<=\d[.,])[-\u2212\u2013\u2014]{1,2}(?=\)?$)/, '00')
         .replace(/^\(([\d.,]+)\)$|^([\d.,]+)-$/, '-$1$2');
   const [, sign = '', digits = '', exponent = ''] = NUMBER.exec(plain) ?? [];
   return /\d/.test(digits) ? { sign, digits, exponent } : null;
