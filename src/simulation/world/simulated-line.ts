@@ -50,6 +50,8 @@ export class SimulatedLine {
   /** The process that has accepted a websocket which is not open at the page yet. */
   #opening: ServerProcess | null = null;
   #opened = new Deferred<void>();
+  /** When the server accepted the last websocket that has opened. */
+  #openedMs = Infinity;
   #waiterCount = 0;
   #isKept = false;
   #isOpening = false;
@@ -116,7 +118,22 @@ export class SimulatedLine {
     }
   }
 
+  /** A partition is no outage of the server. So a request that it has sent astray is repeated here, and costs no patience. */
   async ask(request: SignalingRequest, signal: AbortSignal): Promise<SignalingAnswer> {
+    const openedMs = this.#openedMs;
+    try {
+      return await this.#askOnce(request, signal);
+    } catch (error) {
+      const isAstray = error instanceof NotConnected && this.#world.signaling.splitAtMs >= openedMs;
+      if (!isAstray || this.#isClosed) throw error;
+
+      if (openedMs === this.#openedMs) this.reopen();
+      await this.open(signal);
+      return this.ask(request, signal);
+    }
+  }
+
+  async #askOnce(request: SignalingRequest, signal: AbortSignal): Promise<SignalingAnswer> {
     const { signaling, loop } = this.#world;
     const { id, network, onVault } = this.#options;
     const answered = new Deferred<DeskAnswer>();
@@ -180,12 +197,15 @@ export class SimulatedLine {
       const process = this.#isClosed || this.#page.isStopped ? null : this.#reachedProcess();
       const socket = this.#socketAt(process);
       process?.sockets.set(this.id, socket);
-      this.#carry('down', () => this.#page.post(() => this.#onAnswered(process, socket)));
+      const acceptedMs = this.#world.time.now();
+      this.#carry('down', () =>
+        this.#page.post(() => this.#onAnswered(process, socket, acceptedMs)),
+      );
       this.#opening = process;
     });
   }
 
-  #onAnswered(process: ServerProcess | null, socket: Socket): void {
+  #onAnswered(process: ServerProcess | null, socket: Socket, acceptedMs: number): void {
     this.#isOpening = false;
     this.#opening = null;
     if (this.#isClosed) return;
@@ -195,9 +215,11 @@ export class SimulatedLine {
     }
 
     this.#process = process;
+    this.#openedMs = acceptedMs;
     this.#opened.reach();
     this.#opened = new Deferred();
     this.#options.onOpen();
+    this.onRerouted(); // The network may have changed during the handshake.
   }
 
   #socketAt(process: ServerProcess | null): Socket {
