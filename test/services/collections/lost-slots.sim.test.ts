@@ -60,6 +60,26 @@ async function foresee(world: World, ring: Tabring, name: string) {
   return { inRuns, left: IDS.filter(id => left.has(id)), losses };
 }
 
+/** Creates collections, at least those of `NAMES`, until each kind of loss will hit one. Their slots depend on the seed. */
+async function withEveryLoss(world: World, ring: Tabring) {
+  const lists: ReturnType<typeof open>[] = [];
+  const foreseen: Awaited<ReturnType<typeof foresee>>[] = [];
+  const unseen = new Set(['schema', 'directory', 'run', 'run, but not its index entries']);
+
+  while (lists.length < NAMES.length || unseen.size > 0) {
+    assert.ok(lists.length < 40, `no collection loses a ${[...unseen].join(' or ')}`);
+    const list = open(ring, `list-${lists.length}`);
+    await list.rows.insertAll(IDS.map(rowOf));
+    await world.sim.sleep(2_000);
+
+    const left = await foresee(world, ring, list.name);
+    for (const [kind, isLost] of Object.entries(left.losses)) if (isLost) unseen.delete(kind);
+    lists.push(list);
+    foreseen.push(left);
+  }
+  return { lists, foreseen };
+}
+
 /** Creates and closes collections with one row, until the tab has no copy of any part of one. Returns its name. */
 async function wholeLoss(world: World, ring: Tabring): Promise<string> {
   const { items } = world.sim.tabOf(ring).peer!.keeper!;
@@ -168,14 +188,7 @@ describe('a collection whose network continues for good without some slots', () 
       const test = async (): Promise<void> => {
         const [ring, ...others] = await world.joinAll(8);
         await untilWhole(sim);
-        const lists = NAMES.map(name => open(ring, name));
-        for (const { rows } of lists) await rows.insertAll(IDS.map(rowOf));
-        await sim.sleep(2_000);
-        const foreseen = await Promise.all(NAMES.map(name => foresee(world, ring, name)));
-        for (const kind of Object.keys(foreseen[0]!.losses)) {
-          const isSeen = foreseen.some(({ losses }) => losses[kind as keyof typeof losses]);
-          assert.ok(isSeen, `no collection loses a ${kind}`);
-        }
+        const { lists, foreseen } = await withEveryLoss(world, ring);
         const shown = new Map<string, number[]>();
         for (const { name, rows } of lists.slice(0, 4)) {
           const query = rows.where({}).orderBy('rank');

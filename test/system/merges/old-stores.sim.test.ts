@@ -130,7 +130,11 @@ describe('a merge that release 0.5.0 has left half done keeps all rows (simulate
     it(name, () => {
       const world = new OldStores(name, { join: SPREAD });
       return world.play(async () => {
-        await expectRows(await meet(world, ['ann', 'cem', 'bob', 'dia']), rows);
+        const ann = await meet(world, ['ann', 'cem', 'bob', 'dia']);
+
+        // The merge is over when the peers of the former lineages have left. Until then, a query may have to be repeated.
+        await world.until(() => world.sim.livePeers.length === 4, 120_000);
+        await expectRows(ann, rows);
       });
     });
   }
