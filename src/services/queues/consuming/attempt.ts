@@ -80,11 +80,18 @@ export class Attempt {
     const deadlineMs = this.#settings.ring.environment.now() + timeoutMs;
     if (!this.#isRunning || deadlineMs <= this.#deadlineMs) return;
     this.#deadlineMs = deadlineMs;
-    this.#setTimer(timeoutMs, () => this.#onDeadline(Math.round(deadlineMs - this.#startMs)));
+
+    const afterMs = Math.round(deadlineMs - this.#startMs);
+    if (this.#settings.timeoutMs === null) this.#reportIn(timeoutMs, afterMs);
+    else this.#setTimer(timeoutMs, () => this.interrupt(handlerTimeout(afterMs)));
   }
 
-  #onDeadline(afterMs: number): void {
-    if (this.#settings.timeoutMs !== null) return this.interrupt(handlerTimeout(afterMs));
+  /** Counts the time in short steps, so that a sleep of the tab does not make a quick handler look slow. */
+  #reportIn(leftMs: number, afterMs: number): void {
+    if (leftMs > 0) {
+      const stepMs = Math.min(leftMs, USUAL_TIMEOUT_MS);
+      return this.#setTimer(stepMs, () => this.#reportIn(leftMs - stepMs, afterMs));
+    }
 
     this.#deadlineMs = Infinity; // It is reported once.
     reportSlow(this.#settings, afterMs);
