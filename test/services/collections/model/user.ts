@@ -302,7 +302,7 @@ export class User {
   async checkViews(): Promise<void> {
     const { tab } = this;
     for (const view of (tab.isCut && !tab.isOffline) || !this.isKnown ? [] : this.#views.keys()) {
-      const { query, size = 50, optimistic = false } = view;
+      const { query, size = 50, optimistic = tab.isOffline } = view;
       const rows = this.rows({ optimistic });
       const expected = select(rows, query, this.judge.deployment.termsOf(1)).slice(0, size);
       const excuses = this.judge.deployment.excuses({ type: 'all', query }, this.release, rows);
