@@ -475,7 +475,7 @@ describe('<tab-ring>', () => {
     expect(textOf(one(element, '[part=error]')))
       .to.match(whoAndWhen)
       .and.not.include('developers');
-    expect(textOf(one(status, '[part=waiting]'))).to.match(whoAndWhen);
+    expect(all(status, '[part=waiting]'), 'a second message').to.deep.equal([]);
     open();
     const ring = await element.ready;
     await shows('Connected');

@@ -1,6 +1,5 @@
 import { createContext } from '@lit/context';
 import type { Tabring } from '../../api/tabring.ts';
-import type { TabringError } from '../../core/kernel/errors.ts';
 
 /** The peer that the enclosing `<tab-ring>` holds; undefined while it holds none. */
 export const ringContext = createContext<Tabring | undefined>(Symbol.for('tabring.ring'));
@@ -9,9 +8,9 @@ export const ringContext = createContext<Tabring | undefined>(Symbol.for('tabrin
 export type JoinState = 'idle' | 'joining' | 'joined' | 'failed' | 'left';
 
 /**
- * Tells elements that have no ring yet whether there will be one. An error: joining, but no browser with the data is
+ * Tells elements that have no ring yet whether there will be one. `waiting`: joining, but no browser with the data is
  * online. A number: joining, with the progress of the vault's download.
  */
-export const joinStateContext = createContext<JoinState | TabringError | number | undefined>(
+export const joinStateContext = createContext<JoinState | 'waiting' | number | undefined>(
   Symbol.for('tabring.joinState'),
 );

@@ -1,7 +1,6 @@
 import { ContextConsumer } from '@lit/context';
 import type { LitElement, ReactiveController } from 'lit';
 import type { Tabring, TabringEventMap } from '../../api/tabring.ts';
-import type { TabringError } from '../../core/kernel/errors.ts';
 import { logoutOf } from '../../kit/logout.ts';
 import { joinStateContext, ringContext, type JoinState } from './context.ts';
 
@@ -28,7 +27,7 @@ export class RingController implements ReactiveController {
   #provided: Tabring | undefined;
   /** Stays when the enclosing `<tab-ring>` loses its ring, until that element joins again. */
   #lastProvided: Tabring | undefined;
-  #joinState: JoinState | TabringError | number | undefined;
+  #joinState: JoinState | 'waiting' | number | undefined;
   #followed: Tabring | undefined;
   /** Whether the host was removed from the page, and has found no enclosing ring since. */
   #isLoose = false;
@@ -72,7 +71,7 @@ export class RingController implements ReactiveController {
   get joinState(): JoinState | undefined {
     if (this.isForgotten) return 'left';
     const state = this.#joinState;
-    return typeof state === 'object' || typeof state === 'number' ? 'joining' : state;
+    return state === 'waiting' || typeof state === 'number' ? 'joining' : state;
   }
 
   /** How much of a long download the join of the enclosing `<tab-ring>` has, from 0 to 1. */
@@ -80,9 +79,9 @@ export class RingController implements ReactiveController {
     return typeof this.#joinState === 'number' ? this.#joinState : undefined;
   }
 
-  /** The `data-away` with which the join of the enclosing `<tab-ring>` waits. */
-  get dataAway(): TabringError | null {
-    return typeof this.#joinState === 'object' ? this.#joinState : null;
+  /** Whether the join of the enclosing `<tab-ring>` waits for a browser with the data. */
+  get isWaitingForData(): boolean {
+    return this.#joinState === 'waiting';
   }
 
   /** The host's own ring, which takes precedence over the enclosing one. */

@@ -89,7 +89,7 @@ describe('a network with default options', () => {
       const warned = bob.waitForEvent('console', message => DEVELOPERS_STEP.test(message.text()));
       const { page } = await visits.browser.openTab(path, bob);
       await warned;
-      await page.locator('ring-status').getByText('One browser has the data.').waitFor();
+      await page.getByText('One browser has the data.').waitFor();
       assert.equal(await page.getByRole('button', { name: /^Seat \d+, free/ }).count(), 0);
       await assertAccessible(page, 'while it waits');
 
