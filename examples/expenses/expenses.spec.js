@@ -147,6 +147,7 @@ test('two people work on the same entries, one of them offline', async ({ net })
     for (const title of ['Bob paid Ann', 'Boat']) {
       await follow(ann, title);
       await press(ann, 'Delete');
+      await expect(ann.getByRole('link', { name: 'Hotel', exact: true })).toBeVisible();
     }
     await follow(ann, 'Settle');
     await sees(ann, 'Bob owes Ann €90.00');
