@@ -60,9 +60,10 @@ describe('compact placement', () => {
       await m.expectRest();
     }));
 
-  // Among four, the first departure gives the senior its half. Among seven, two repairs come before that.
+  // Among three or four, the first departure gives the senior its half. Among seven, two repairs come before that.
   for (const { names, degree, gapMs } of [
     { names: 'ABCD', degree: 4, gapMs: 160 },
+    { names: 'ABC', degree: 6, gapMs: 500 },
     { names: 'ABCDEFG', degree: 6, gapMs: 1_000 },
   ]) {
     it(`keeps the senior of ${names.length} working when the others leave ${gapMs} ms apart (${degree} replicas)`, () =>

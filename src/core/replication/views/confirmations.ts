@@ -137,8 +137,13 @@ export class Confirmations {
     if (!placement.hasHalf || isClosed) return;
     for (const [replica, owner] of owners.entries()) {
       if (owner === ring.self.peer || post.isSuspected(owner)) continue;
+
+      // A proposal can leave a cell with an owner that has said goodbye. Asking it would only delay the repair.
+      const run = lastWords.runOf(owner);
+      if (run !== null && lastWords.hasEnded(owner, run)) continue;
+
       const { givenTo, tryCount, waiting } = this.#exchangeWith(owner);
-      const isDone = givenTo !== null && givenTo === lastWords.runOf(owner);
+      const isDone = givenTo !== null && givenTo === run;
       if (isDone || waiting || tryCount > 0) continue;
       this.#ask(owner, placement.cell(slot, replica), out);
     }
