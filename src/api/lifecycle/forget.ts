@@ -12,7 +12,7 @@ export interface PendingOptions {
 }
 
 export interface ForgetOptions extends PendingOptions {
-  /** Discards the pending actions of the outbox, instead of rejecting with `busy`. Default false. */
+  /** Discards the pending and rejected actions of the outbox, instead of rejecting with `busy`. Default false. */
   readonly force?: boolean | undefined;
 }
 

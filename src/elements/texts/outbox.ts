@@ -22,6 +22,8 @@ export const OUTBOX_TEXTS = {
   'outbox.pending': 'Waiting changes',
   /** An action without `describe`. Its name is your own, or that of a call such as `tasks.update`. */
   'outbox.action': '{name}',
+  /** The same for a write of one row. `values` lists its key and its fields, as in `id: 7, name: Ann`. */
+  'outbox.write': '{name} ({values})',
   'outbox.morePending': {
     one: 'And {count} change more, waiting.',
     other: 'And {count} changes more, waiting.',
@@ -52,7 +54,7 @@ export const OUTBOX_TEXTS = {
   'rejected.referenced': 'Other entries still refer to it.',
   'rejected.changed': 'Somebody else has changed it in the meantime.',
   'rejected.unseen': 'It would remove or replace changes that you have not seen.',
-  'rejected.values': '{field}: yours is “{mine}”, theirs is “{theirs}”.',
+  'rejected.values': '{field}: your change is “{mine}”, and it is now “{theirs}”.',
   'rejected.theirValue': '{field} is now “{theirs}”.',
   /** Stands for a missing or empty value in the two texts above. */
   'rejected.empty': '(empty)',

@@ -33,7 +33,7 @@ const TURN_MS = 10_000;
 
 /**
  * Removes everything that this browser keeps of a network, after its open tabs have left. Rejects with `TabringError`
- * `store-failed`, or with `busy` if the outbox has pending actions and the call is not forced.
+ * `store-failed`, or with `busy` if the outbox has pending or rejected actions and the call is not forced.
  */
 export async function forgetNetwork(network: string, isForced: boolean): Promise<void> {
   if (isStorageRefused()) {
@@ -119,19 +119,19 @@ async function hasLastingStore(network: string): Promise<boolean> {
 }
 
 /** The number of pending actions. Rejects with `TabringError` `store-failed`. */
-export async function countUnsent(network: string): Promise<number> {
+export async function countUnsent(network: string, { withRejected = false } = {}): Promise<number> {
   if (isStorageRefused() || !pageLocks()) return 0; // Such a page keeps no outbox on disk.
   try {
-    return await withinDeadline('reading the outbox', countPendingActions(network));
+    return await withinDeadline('reading the outbox', countPendingActions(network, withRejected));
   } catch (error) {
     throw storeError(error, 'the outbox cannot be read');
   }
 }
 
 async function checkOutbox(network: string): Promise<void> {
-  const count = await countUnsent(network);
+  const count = await countUnsent(network, { withRejected: true });
   if (count === 0) return;
-  const text = `the outbox has pending actions (${count}): wait until they are committed, or pass force: true to discard them`;
+  const text = `the outbox has pending or rejected actions (${count}): wait until they are committed, dismiss the rejected ones, or pass force: true to discard them`;
   throw new TabringError('busy', text);
 }
 

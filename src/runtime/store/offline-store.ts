@@ -29,8 +29,11 @@ export function writeOfflineMark(network: string, { id, isContinuation }: Offlin
   tryStorage(() => localStorage.setItem(offlineNameOf(network), text));
 }
 
-/** The number of actions in the outbox, with those that wait for a file. */
-export async function countPendingActions(network: string): Promise<number> {
+/** The user has withdrawn such an action, so its loss needs no warning. */
+const cancelledSchema = v.object({ failure: v.object({ code: v.literal('cancelled') }) });
+
+/** The number of actions in the outbox, with those that wait for a file. `withRejected` adds the listed rejections. */
+export async function countPendingActions(network: string, withRejected: boolean): Promise<number> {
   const name = offlineNameOf(network);
   // Opening a database creates it, which a full disk refuses. Some browsers cannot list theirs.
   const isListed = (await indexedDB.databases?.())?.some(database => database.name === name);
@@ -43,8 +46,12 @@ export async function countPendingActions(network: string): Promise<number> {
     const { store } = database.transaction('records');
     const countOf = (list: string): Promise<number> =>
       store.count(IDBKeyRange.bound(`${list}/`, `${list}0`));
-    const [queued, waiting] = await Promise.all([countOf('action'), countOf('waiting')]);
-    return queued + waiting;
+    const [queued, waiting, rejected] = await Promise.all([
+      countOf('action'),
+      countOf('waiting'),
+      withRejected ? store.getAll(IDBKeyRange.bound('rejected/', 'rejected0')) : [],
+    ]);
+    return queued + waiting + rejected.filter(record => !v.is(cancelledSchema, record)).length;
   } finally {
     database.close();
   }

@@ -262,8 +262,9 @@ describe('the outbox in a page', () => {
 
     const conflicts = [...element.shadowRoot!.querySelectorAll('[part=conflict]')];
     expect(conflicts.map(({ textContent }) => textContent)).to.deep.equal([
-      'title: yours is “<b>mine”, theirs is “theirs”.',
+      'title: your change is “<b>mine”, and it is now “theirs”.',
     ]);
+    expect(element.shadowRoot!.textContent).to.include('tasks.update (id: a, title: <b>mine)');
     const button = element.shadowRoot!.querySelector('button')!;
     expect(button.textContent).to.equal('Apply my change anyway');
     button.click();
@@ -272,6 +273,17 @@ describe('the outbox in a page', () => {
     expect(outbox(ring).state.rejected).to.deep.equal([]);
     element.remove();
     await ring.leave();
+  });
+
+  it('keeps a rejected edit from a logout until it is dismissed', async () => {
+    const network = `outbox-${crypto.randomUUID()}`;
+    const ring = await Tabring.join({ network });
+    const { fail } = actions(ring, 'app', { fail: () => Promise.reject(new Error('taken')) });
+    await Promise.allSettled([fail().committed]);
+
+    expect(await codeOf(Tabring.forget({ network }))).to.equal('busy');
+    await outbox(ring).dismiss(outbox(ring).state.rejected[0]!.id);
+    await Tabring.forget({ network });
   });
 
   it('stops waiting for its lock when the ring is left', async () => {

@@ -154,12 +154,13 @@ export interface Turn {
 /** The permitted outcomes of an edit in its turn. */
 export function commit(rows: Rows, edit: Edit, terms: Terms, turn: Turn): Outcome[] {
   const outcomes = commitOnSeenRows(rows, edit, terms, turn);
-  if (terms.isLocal || !isChecked(edit)) return outcomes;
+  if (terms.isLocal || !(isChecked(edit) || edit.isForced)) return outcomes;
 
   const conflict = { rows, code: 'changed' };
   return outcomes.flatMap(outcome => {
     if (outcome.code !== undefined) return outcome;
-    if (turn.isUpgraded || edit.isVague) return [outcome, conflict];
+    // A retry has seen the rows of its own time, which the model does not keep.
+    if (turn.isUpgraded || edit.isVague || edit.isForced) return [outcome, conflict];
 
     const unseen = (outcome.changes ?? []).filter(change => replacesUnseen(change, edit, edit.saw));
     if (unseen.length === 0) return outcome;
@@ -184,7 +185,7 @@ function replacesUnseen(
   { write }: Edit,
   ...states: Rows[]
 ): boolean {
-  if (!before) return false;
+  if (!before) return write.type === 'put' && states.every(rows => rows.has(id));
   const known = states.map(rows => rows.get(id)?.row ?? { id });
   if (!after) return known.every(row => !isDeepStrictEqual(row, before.row));
 

@@ -51,6 +51,7 @@ interface Scene {
   readonly sim: Simulation;
   /** Ann is cut off until this call, which returns the codes of her rejected edits. */
   readonly heal: () => Promise<unknown[]>;
+  readonly cut: () => Promise<void>;
 }
 
 type Story = (scene: Scene) => Promise<void>;
@@ -70,15 +71,18 @@ async function play(
   box.listen(() => {});
   await ann.cards.localRows();
   await box.flush();
-  setCut(true);
-  await sim.sleep(30_000);
+  const cut = (): Promise<void> => {
+    setCut(true);
+    return sim.sleep(30_000);
+  };
+  await cut();
 
   const heal = async (): Promise<unknown[]> => {
     setCut(false);
     await box.flush();
     return box.state.rejected.map(({ error }) => error.code);
   };
-  await story({ ann, bob, box, sim, heal });
+  await story({ ann, bob, box, sim, heal, cut });
 }
 
 function onPeer(story: Story, choices: Choices = {}): Promise<void> {
@@ -134,6 +138,30 @@ for (const [who, apart] of [
         await box.retry(id);
         expect(await heal()).to.deep.equal([]);
         expect(await bob.cards.get('a')).to.include({ colour: 'red', list: 'doing' });
+      }));
+
+    it('replaces on retry only the value that it has shown', () =>
+      apart(async ({ ann, bob, box, heal, cut }) => {
+        await ann.cards.update('a', { colour: 'red' });
+        await bob.cards.update('a', { colour: 'blue' });
+        await heal();
+        await cut();
+        await box.retry(box.state.rejected[0]!.id);
+        await bob.cards.update('a', { colour: 'green' });
+
+        expect(await heal()).to.deep.equal(['changed']);
+        expect(box.state.rejected[0]!.conflicts![0]).to.include({ mine: 'red', theirs: 'green' });
+      }));
+
+    it('brings a deleted row back only on retry', () =>
+      apart(async ({ ann, bob, box, heal }) => {
+        await ann.cards.put({ ...CARD, colour: 'red' });
+        await bob.cards.delete('a');
+        expect([await heal(), await bob.cards.get('a')]).to.deep.equal([['changed'], undefined]);
+
+        await box.retry(box.state.rejected[0]!.id);
+        expect(await heal()).to.deep.equal([]);
+        expect(await bob.cards.get('a')).to.include({ colour: 'red' });
       }));
 
     it('merges with other fields and with equal values', () =>

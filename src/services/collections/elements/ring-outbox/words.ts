@@ -2,7 +2,8 @@ import type { OUTBOX_TEXTS } from '../../../../elements/texts/outbox.ts';
 import type { Translator } from '../../../../elements/texts/translator.ts';
 import type { Tabring } from '../../../../index.ts';
 import { codeOf, messageOf } from '../../../../kit/errors.ts';
-import type { FieldConflict, OutboxState, RejectedAction } from '../../index.ts';
+import type { FieldConflict, OutboxState, PendingAction, RejectedAction } from '../../index.ts';
+import { isRecord } from '../../model/schema/update-fields.ts';
 
 type Words = Translator<keyof typeof OUTBOX_TEXTS>;
 
@@ -11,6 +12,10 @@ const CONSTRAINT_CODES = ['duplicate', 'not-found', 'overlap', 'referenced'] as 
 
 /** A longer value is cut, so that it does not push the buttons out of sight. */
 const VALUE_LENGTH_MAX = 500;
+
+const FIELD_COUNT_MAX = 12;
+
+const ROW_WRITES = /\.(insert|put|update|delete)$/;
 
 const LIBRARY_ERRORS = /^(Access|Collection|Files|Outbox|Tabring)Error$/;
 
@@ -66,6 +71,20 @@ export function describeRejection({ error, conflicts }: RejectedAction, words: W
   if (conflicts) return words.text(conflicts.length > 0 ? 'rejected.changed' : 'rejected.unseen');
   const constraint = CONSTRAINT_CODES.find(each => each === code && name === 'CollectionError');
   return words.text(`rejected.${constraint ?? 'other'}`, { message, code });
+}
+
+/** The name of an action. A write of one row also has its values, so that the user knows the row, and can copy them. */
+export function describeAction({ name, args }: PendingAction, words: Words): string {
+  if (!ROW_WRITES.test(name) || !isRecord(args)) return words.text('outbox.action', { name });
+
+  const { changes, ...others } = args;
+  const row = name.endsWith('.update') && isRecord(changes) ? { ...others, ...changes } : args;
+  const fields = Object.entries(row).slice(0, FIELD_COUNT_MAX);
+  const values = fields.map(([field, value]) => `${field}: ${describeValue(value, words)}`);
+  return words.text(words.prefer('outbox.write', 'outbox.action'), {
+    name,
+    values: values.join(', '),
+  });
 }
 
 /** Both values of a field. A deletion has no value of its own. */

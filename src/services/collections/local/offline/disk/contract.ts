@@ -66,7 +66,7 @@ export interface FieldConflict {
   readonly field: string;
   /** The value that a retry would store. Undefined for a deletion. */
   readonly mine: unknown;
-  /** The committed value, as this browser's copy has it now. */
+  /** The committed value, as this browser's copy has it now. It may be from a later edit of this browser. */
   readonly theirs: unknown;
 }
 

@@ -9,6 +9,7 @@ import { OutboxError } from '../disk/errors.ts';
 import {
   idOf,
   type Action,
+  type Expected,
   type Rejection,
   type Retry,
   type RunHashes,
@@ -222,14 +223,19 @@ export function withDependents(id: string, actions: readonly SavedAction[]): Sav
 }
 
 /** What a retry of this action queues. A dependent that was withdrawn, or may have been committed, stays rejected. */
-export function toRetry(id: string, rejections: readonly Rejection[]): SavedAction[] {
+export function toRetry(
+  id: string,
+  rejections: readonly Rejection[],
+  expected?: Expected,
+): SavedAction[] {
   const actions = rejections.flatMap(rejection => {
     const { action, failure } = rejection;
     const { name, code } = failure;
-    // The user has been shown the other person's change, and has chosen to replace it.
+    // The user has been shown the other person's change, and has chosen to replace it, but not any later one. The children
+    // that have no copy were never shown, so they are not looked at again.
     if (isConflict(rejection) && idOf(action) === id) {
-      const { expected: _, ...unchecked } = action;
-      return unchecked;
+      const { expected: _, contact: _contact, ...unchecked } = action;
+      return { ...unchecked, ...(expected && { expected }) };
     }
 
     const isFinal = name === 'OutboxError' && (code === 'cancelled' || code === 'outcome-unknown');

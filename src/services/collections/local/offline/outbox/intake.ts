@@ -17,6 +17,7 @@ import type { Checked, Mirror, Place } from './mirror.ts';
 import { unpack } from '../disk/packed.ts';
 import { measure } from '../disk/plain-data.ts';
 import { idOf, type Action, type Intent, type Meta } from '../disk/records.ts';
+import { isConflict } from './joined-edits.ts';
 
 const PENDING_COUNT_MAX = 10_000;
 const PENDING_BYTES_MAX = 32_000_000;
@@ -145,8 +146,10 @@ export class Intake {
     return this.#turns.take(async () => {
       if (this.#end) throw this.#end;
       signal.throwIfAborted();
+      const conflict = mirror.rejected.find(one => isConflict(one) && idOf(one.action) === id);
+      const expected = conflict && (await mirror.expectedNow(conflict.action));
       await mirror.requeue(rejections => {
-        const actions = toRetry(id, rejections);
+        const actions = toRetry(id, rejections, expected);
         this.#checkRoom(bytesOf(actions), actions.length);
         if (!actions.some(({ files }) => files)) {
           return retriesOf(actions, () => this.#newIdentity());

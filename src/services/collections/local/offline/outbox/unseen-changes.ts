@@ -12,6 +12,7 @@ import { fieldNames, fieldOf, hashOfField, hashOfRow, MISSING, placeOf } from '.
  * red on the train, and Bob paints it blue meanwhile. Her edit says "I saw white". Its commit finds blue, and is rejected.
  *
  * 1. A write fails with `changed` if it changes a field whose value its author has not seen. A deletion changes all fields.
+ *    A `put` also fails if it would bring back a row that was deleted after its author saw it.
  * 2. A deletion also fails if it cascades to a row that its author has not seen in its present state.
  * 3. If the author has no copy of such a row, or may not read it, only a write since the last synchronization counts.
  * 4. What the author's own browser has stored counts as seen (`OwnValues`).
@@ -35,12 +36,17 @@ export async function checkSeen(
   state: CommitState,
 ): Promise<void> {
   const [change] = log.written;
-  if (!change?.before) return;
+  if (!change) return;
 
   const seen = new SeenValues(expected, state.own);
   const row = `the row ${JSON.stringify(change.id)} of ${change.context.name}`;
   const refusal = (text: string): CollectionError =>
     new CollectionError('changed', text, { rows: { id: change.id } });
+
+  if (!change.before) {
+    if (!change.after || expected.version === null) return;
+    throw refusal(`another browser has deleted ${row} since this edit's author saw it`);
+  }
 
   if (await hasUnseenValue(change, change.before, seen)) {
     throw refusal(`another browser has changed ${row} since this edit's author saw it`);
