@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import type { Tabring, TraceData } from '../../../../src/index.ts';
 import { Simulation } from '../../../../src/simulation/index.ts';
 
-const MEMBER = { network: 'club', role: 'member' } as const;
-const ALWAYS_ON = { network: 'club', role: 'always-on' } as const;
+const MEMBER = { network: 'club', role: 'member', mayFound: 'always' } as const;
+const ALWAYS_ON = { network: 'club', role: 'always-on', mayFound: 'always' } as const;
 
 /** Long enough for a younger lineage to displace an older one. */
 const SETTLED_MS = 20_000;
