@@ -93,6 +93,7 @@ describe('a snapshot of a continuation', () => {
     const world = new World({
       hasManyFounders: true,
       slotCount: 16,
+      degree: 4, // Each of eight tabs then has half of the slots.
       join: { ...SPREAD, mayContinue: true },
     });
     const { sim } = world;

@@ -109,8 +109,8 @@ describe('the latest restore', () => {
       const closed = await shop.restore();
       const { id } = closed.lineage;
       shop.sim.close(closed);
-      const strangers = await shop.joinAll(3);
-      await strangers[0].put('added', 'stranger');
+      const strangers = [await shop.join({ mayFound: 'always' }), ...(await shop.joinAll(2))];
+      await strangers[0]!.put('added', 'stranger');
       await shop.sim.sleep(11 * 60_000);
       const ring = await shop.sim.reload(closed);
       await shop.until(() => strangers.every(one => one.lineage.id === id), 60_000);

@@ -13,7 +13,7 @@ import { backUp, restore, restoreFiles, verifySnapshot } from '../../src/snapsho
 import { codeOf } from '../support/errors.ts';
 import { seedsTo } from '../support/scale.ts';
 import { JOIN, untilWhole, withRings, World } from '../support/world.ts';
-import { bytesOf, entriesOf, nextId, restoredTab } from './world.ts';
+import { bytesOf, entriesOf, restoredTab } from './world.ts';
 
 class Counter extends RingObject<{ n: number }> {
   static readonly type = 'counter';
@@ -156,8 +156,8 @@ describe('a restored network', () => {
           // Three tabs stay open and out of reach, or none. The fourth returns by a reload.
           const open = rings.slice(0, count === 4 ? 3 : 0);
           for (const ring of rings.slice(open.length)) sim.crash(ring);
-          for (const { id } of open) sim.block(id, nextId(sim));
           const { tab, lineage } = await restoredTab(sim, bytes);
+          sim.partition([[tab.id]]);
           const server = await sim.join(JOIN, { tab });
           const changes: unknown[] = [];
           const listen = (ring: Tabring): Tabring => {
@@ -189,6 +189,7 @@ describe('a restored network', () => {
       const rings = await world.joinAll(4);
       const [restarted, ...stale] = rings;
       await untilWhole(sim);
+      await restarted.put('key', 'value');
       const bytes = await bytesOf(backUp(restarted));
       const { tab, lineage } = await restoredTab(sim, bytes);
       const ended = new Set<string>();

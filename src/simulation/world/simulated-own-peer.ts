@@ -27,7 +27,12 @@ export class SimulatedOwnPeer implements EnteringPeer<SimulatedLink> {
         if (run.isOver || other.isOver) {
           throw new TabringError('unreachable', 'the link ended before the greeting arrived');
         }
-        world.link(run, other);
+
+        // A contact that was only silent still has its link, whose counts and messages stay.
+        const known = run.links.get(other.id);
+        const isLinked =
+          known?.isOver === false && !known.isLost && known === other.links.get(run.id);
+        if (!isLinked) world.link(run, other);
         return other.id;
       },
       isLinkedTo: page => {
