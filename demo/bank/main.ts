@@ -11,7 +11,8 @@ import { traced } from '../tour/traced.ts';
 import { ACCOUNTS, Bank, keyOf } from './bank.ts';
 import { BankPage } from './page.ts';
 
-const OPTIONS = { placement: 'spread' } as const;
+/** The tour draws the replicas of an account on four peers. */
+const OPTIONS = { placement: 'spread', replicationDegree: 4 } as const;
 const TOUR_AMOUNT = 10;
 
 function option(account: string): HTMLOptionElement {

@@ -75,8 +75,7 @@ describe('a fork of a vault', () => {
   it(
     'lists no equal insertion of a network that was founded while the volume was missing',
     inHome(async home => {
-      // The simulated marks are not on that volume, so Bob would wait for Ann.
-      const [ann, bob] = [new Person(home), new Person(home, { mayFound: 'always' })];
+      const [ann, bob] = [new Person(home), new Person(home)];
       await ann.visit(countOnce);
       const volume = home.sim.vault.log.copy();
       home.putBack();

@@ -1,5 +1,5 @@
 // People who visit a home with a vault on different days.
-import type { JoinOptions, Tabring } from '../../../src/index.ts';
+import type { Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import type { Home } from './home.ts';
 
@@ -12,16 +12,14 @@ export class Person {
   /** How often it had to. */
   mendCount = 0;
   readonly #home: Home;
-  readonly #options: Partial<JoinOptions>;
   #ring: Tabring | undefined;
 
-  constructor(home: Home, options: Partial<JoinOptions> = {}) {
+  constructor(home: Home) {
     this.#home = home;
-    this.#options = options;
   }
 
   async come(): Promise<Tabring> {
-    const ring = (this.#ring = await this.#home.open(this.#options, this.#ring));
+    const ring = (this.#ring = await this.#home.open({}, this.#ring));
     await this.#home.sim.sleep(5_000);
     if (ring.snapshot().vault?.status !== 'unusable') return ring;
     this.mendCount += 1;

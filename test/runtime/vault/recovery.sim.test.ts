@@ -118,7 +118,7 @@ describe('an unusable vault', () => {
   it(
     'keeps the writes of a new device that has found the folder deleted',
     inHome(async home => {
-      const { ann } = await harmed(home, HARMS['a deleted folder']![0]);
+      const { ann } = await harmed(home, log => log.putBack());
       const stranger = await home.open();
       await stranger.put('other', 1);
       await home.night(stranger);

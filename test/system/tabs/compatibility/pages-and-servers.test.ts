@@ -165,7 +165,8 @@ describe('the last release and today’s', () => {
   const load = async (path: string): Promise<Tab> =>
     browser.openTab(path, await browser.newContext());
 
-  async function shareRing(signaling: string, paths: readonly [string, string]): Promise<void> {
+  /** Resolves to the codes of the problems that each tab has reported. */
+  async function shareRing(signaling: string, paths: readonly [string, string]) {
     const tabs = [await load(paths[0]), await load(paths[1])] as const;
     const [founder, joiner] = tabs;
     const network = { network: 'ring', signaling, secret: SECRET };
@@ -190,17 +191,21 @@ describe('the last release and today’s', () => {
     assert.deepEqual(await founder.evaluate(readBulk, ofJoiner), whole);
     assert.deepEqual(await joiner.evaluate(readBulk, ofFounder), whole);
 
-    for (const tab of tabs) assert.deepEqual(await tab.evaluate(() => window.problems), []);
+    const problems = await Promise.all(tabs.map(tab => tab.evaluate(() => window.problems)));
     await Promise.all(tabs.map(tab => tab.close()));
+    return problems;
   }
 
-  it('share a ring, with batches and large transactions, through today’s server', () =>
-    shareRing(lab.signaling.url, [RELEASED, TODAY]));
+  it('share a ring, with batches and large transactions, through today’s server', async () => {
+    assert.deepEqual(await shareRing(lab.signaling.url, [RELEASED, TODAY]), [[], []]);
+  });
 
   it('share a ring, with batches and large transactions, through the server of that release', async t => {
     const server = await startReleasedSignaling('20463286', { args: NO_GRACE.signaling });
     t.after(() => server.stop());
-    await shareRing(server.url, [TODAY, RELEASED]);
+
+    // Today's tab asks for the server's upgrade.
+    assert.deepEqual(await shareRing(server.url, [TODAY, RELEASED]), [['signaling-invalid'], []]);
   });
 
   it('wait as new devices at today’s server, until a tab of that release returns with the data', async () => {
