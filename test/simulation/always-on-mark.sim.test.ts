@@ -122,6 +122,7 @@ describe('A network that is marked as having an always-on peer (simulated)', () 
     drive(async sim => {
       const peer = await sim.join(ALWAYS_ON);
       const ann = await sim.join(CLUB);
+      await ann.put('hall', 'free');
       sim.stopSignaling();
       expect(await outcomeOf(sim, CLUB)).to.equal('signaling-unreachable');
       await ann.put('hall', 'Ann');

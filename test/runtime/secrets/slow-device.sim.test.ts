@@ -74,7 +74,7 @@ describe('changeSecret on a slow device', () => {
       await ann.transaction(tx => {
         for (let i = 0; i < 600; i++) tx.put(`k${i}`, i);
       });
-      await home.sim.sleep(3_000);
+      await home.sim.sleep(1_000); // Later the items are packed into blocks, where `watchItems` does not see them.
       const { tokens } = home.sim.vault.log;
       const counts: number[] = [];
       let count = 0;

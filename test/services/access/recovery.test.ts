@@ -131,7 +131,7 @@ describe('a gateway', () => {
         await club.sim.sleep(60_000);
         expect(told).to.have.deep.members([
           ['ann', 'restored', 'comments', 'later,new'],
-          'ann still sees later,edited,new',
+          'ann still sees later,offline,new',
           ['bob', 'restored', 'notes', 'note'],
         ]);
       },

@@ -73,7 +73,7 @@ describe('management in a storm', () => {
         // Until the founder has handed its replicas on, no successor finds a majority without it.
         const cells = () => open().map(({ manager }) => manager.ring.snapshot().replicas);
         const isSpread = () =>
-          cells().every(one => one.activeCells <= 16 && one.learningCells === 0);
+          cells().every(one => one.activeCells < (16 * one.degree) / 2 && one.learningCells === 0);
         await until(simulation, isSpread, CALM_MS);
         storm.startFaults(STORM_MS, FAULT_KINDS);
         // The host is replaced without knowing it, and then wakes up.

@@ -25,7 +25,7 @@ describeService('the dead letters of a class', {
   ...PART,
   open: context => spaceOf(context).deadLetters(Log),
   async write(_, context) {
-    await spaceOf(context).get(Log, 'a').tell(refTo(Log, 'b'), ['bad']);
+    await spaceOf(context).get(Log, 'a').tell(refTo(Log, 'b'), ['bad'], 'reply');
     await context.sim.sleep(2_000);
   },
   read: letters => letters.list(),

@@ -147,7 +147,7 @@ describe('queues in two networks', () => {
   it('merge with what each has half done, waiting and delayed', async () => {
     const sim = new Simulation({ seed: 1, slotCount: 16, hasManyFounders: true });
     await sim.drive(async () => {
-      const a = await sim.join(JOIN);
+      const a = await sim.join(FORKING);
       const tab = sim.addPeer();
       sim.partition([[a.id], [tab.id]]);
       const b = await sim.join(FORKING, { tab });

@@ -7,7 +7,7 @@ import type { Simulation } from '../../../../src/simulation/index.ts';
 import { inHome } from '../../../runtime/vault/home.ts';
 import { NETWORK, untilWhole, withRings } from '../../../support/world.ts';
 
-const COUNT = 7;
+const COUNT = 15;
 const KINDS = ['insert', 'update', 'delete'] as const;
 
 interface Scene {

@@ -229,6 +229,7 @@ describe('a refused revert', () => {
         const { ring, events: rows, log } = openClub(await home.open(), 'Ann');
         await rows.insert({ id: 'a', title: 'Picnic' });
         const { id } = await newest(log);
+        await sim.sleep(5_000); // The first download of the log would get the time that a slow line needs.
         sim.vault.cutOff.add(ring.id);
         sim.partition([[ring.id]]);
         await until(sim, () => ring.snapshot().vault?.status === 'away');

@@ -11,7 +11,7 @@ import { long } from '../../../support/scale.ts';
 import { withRings } from '../../../support/world.ts';
 import { describeInLabs, inVirtualTime, type Lab } from '../labs.ts';
 import { MemoryStore } from '../memory-store.ts';
-import { codeOf, expectInvalidArguments } from '../tasks.ts';
+import { codeOf, expectInvalidArguments, pause } from '../tasks.ts';
 import {
   BOOKING,
   booking,
@@ -33,6 +33,7 @@ async function twoTabs(lab: Lab) {
   const [store, otherStore] = [await lab.openTab(), await lab.openTab()];
   const [mine, theirs] = [bookingsOf(store), bookingsOf(otherStore)];
   await mine.insertAll(['a', 'b', 'c', 'd'].map((id, at) => booking(id, 10 * (at + 1))));
+  await pause(5_000); // A replica that moves to a new tab repeats a transaction too.
   const hall = (tx: StoreTransaction) => mine.in(tx).where({ room: 'hall' }).orderBy('from');
   const all = async (tx: StoreTransaction): Promise<string> => idsOf(await hall(tx).all());
   return { store, otherStore, mine, theirs, hall, all };

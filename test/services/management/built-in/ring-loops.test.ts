@@ -87,7 +87,7 @@ describe('the reliability loop in spread placement', () => {
 describe('the loops in compact placement', () => {
   it('move no tab and no cell, although four of seven members have all the load', () => {
     const policy = { balance: { bytesMin: 1_000, quietMs: 0 }, reliability: {}, rejuvenation: {} };
-    const world = new ManagedTabs({ seed: 1 }, policy);
+    const world = new ManagedTabs({ seed: 1, degree: 4 }, policy);
     return world.run(async () => {
       const tabs = await world.openAll(7);
       // In spread placement, these positions would need several moves.
@@ -108,7 +108,7 @@ describe('the loops in compact placement', () => {
   });
 
   it('demote a pausing owner, which regains its cells later, but never a host', () => {
-    const world = new ManagedTabs({ seed: 1 }, { reliability: { returnMs: 10_000 } });
+    const world = new ManagedTabs({ seed: 1, degree: 4 }, { reliability: { returnMs: 10_000 } });
     return world.run(async () => {
       const tabs = await world.openAll(6, i => ({
         join: { role: i === 5 ? 'host' : 'member' },
