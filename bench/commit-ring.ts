@@ -29,6 +29,7 @@ export function grown(
   const { network, hasCodec = false } = options;
   const sim = new Simulation({
     seed,
+    degree: 4, // As in the model of two-phase commit.
     slotCount: SLOT_COUNT,
     hasCodec,
     config: QUIET,

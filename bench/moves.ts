@@ -68,7 +68,7 @@ export function measureMoves({ nodes, keys, valueBytes, onProgress }: Options): 
 function grown(options: Omit<Options, 'onProgress'> & { readonly seed: number }): Simulation {
   const { nodes, keys, valueBytes, seed } = options;
   const config = { replicas: QUIET };
-  const sim = new Simulation({ seed, slotCount: SLOT_COUNT, hasCodec: false, config });
+  const sim = new Simulation({ seed, degree: 4, slotCount: SLOT_COUNT, hasCodec: false, config });
   sim.addPeer();
   sim.run(500);
   for (let i = 1; i < nodes; i++) {
