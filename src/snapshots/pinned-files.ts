@@ -3,7 +3,7 @@ import { partitionOf } from '../core/replication/content/partition-key.ts';
 import { partitionKey, toSortKey } from '../core/replication/content/sort-key.ts';
 import type { Tabring } from '../index.ts';
 import { sharedTime } from '../kit/time/index.ts';
-import { isInline, parseRecord } from '../services/files/keeping/record.ts';
+import { parseRecord } from '../services/files/keeping/record.ts';
 import { SHARDS } from '../services/files/keeping/rows.ts';
 import type { FileHead, StoredItem } from './format.ts';
 
@@ -14,13 +14,15 @@ export class PinnedFiles {
   readonly #heads = new Map<string, FileHead>();
   /** By file, when its last pin ends, in shared time. */
   readonly #untilMs = new Map<string, number>();
+  readonly #inlineIds = new Set<string>();
 
   /** Those whose bytes are not among the items. */
   async heads(ring: Tabring): Promise<FileHead[]> {
-    if (this.#heads.size === 0) return [];
+    const heads = [...this.#heads.values()].filter(({ id }) => !this.#inlineIds.has(id));
+    if (heads.length === 0) return [];
     const time = sharedTime(ring);
     await time.ready();
-    return [...this.#heads.values()].filter(({ id }) => (this.#untilMs.get(id) ?? 0) > time.now());
+    return heads.filter(({ id }) => (this.#untilMs.get(id) ?? 0) > time.now());
   }
 
   note([key, bytes]: StoredItem): void {
@@ -32,8 +34,9 @@ export class PinnedFiles {
       const untilMs = typeof value === 'number' ? value : Infinity;
       this.#untilMs.set(id, Math.max(untilMs, this.#untilMs.get(id) ?? 0));
     }
+    if (kind === 'b') this.#inlineIds.add(id);
     const record = kind === 'r' ? parseRecord(value) : null;
-    if (record && !isInline(record)) {
+    if (record && record.size > 0) {
       this.#heads.set(id, { id, size: record.size, copies: record.copies });
     }
   }

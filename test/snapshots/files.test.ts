@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { mock } from 'node:test';
 import type { Tabring } from '../../src/index.ts';
 import { collection } from '../../src/services/collections/index.ts';
 import { openFiles, type Files } from '../../src/services/files/index.ts';
@@ -113,22 +112,4 @@ describe('a backup in a page', () => {
       const entries = await entriesOf(await bytesOf(backUp(ring, { files: false })));
       assert.equal(entries.filter(({ type }) => type === 'row').length, 3);
     }));
-});
-
-describe('a file without a pin', () => {
-  it('causes one warning after a minute', async () => {
-    const warn = mock.method(console, 'warn', () => {});
-    await run(async ({ world: { sim }, keeper }) => {
-      await keeper.add('named', { pin: 'draft' });
-      await keeper.add('cached', { cache: true });
-      await sim.sleep(70_000);
-      const { id } = await keeper.add('forgotten');
-      await keeper.add('forgotten, too');
-      await sim.sleep(55_000);
-      assert.equal(warn.mock.callCount(), 0);
-      await sim.sleep(60_000);
-      assert.equal(warn.mock.callCount(), 1);
-      assert.match(String(warn.mock.calls[0]?.arguments[0]), new RegExp(`${id} has no pin`));
-    }).finally(() => warn.mock.restore());
-  });
 });

@@ -124,7 +124,7 @@ describe('a restored network', () => {
       const files = await openFiles(server, { space: 0, timing: { addedMs: 1_000 } });
       const owner = await world.join();
       const away = await (await openFiles(owner)).add(content(1), { copies: 1 });
-      const [here] = [await files.add(content(2)), await files.add(content(3))];
+      const [here] = [await files.add(content(2)), await files.add(content(3), { pin: 'draft' })];
       await files.pin(here.id, 'mine');
       sim.close(owner);
       await sim.sleep(2_000);

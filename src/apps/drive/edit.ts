@@ -2,6 +2,7 @@ import type { RowOperations, StoreCallOptions } from '../../services/collections
 import type { FileId, Pins } from '../../services/files/index.ts';
 import type { Transaction } from '../../index.ts';
 import { codeOf } from '../../kit/errors.ts';
+import { asOwnUse } from '../../kit/own-use.ts';
 import { asService } from '../../kit/transactions.ts';
 import { DriveError, pathError } from './errors.ts';
 import { numbered } from './names.ts';
@@ -156,7 +157,7 @@ export class Edit {
   }
 
   pin(row: Row, file: FileId): Promise<void> {
-    return this.#pins.pin(file, this.#pinName(row));
+    return this.#pins.pin(file, this.#pinName(row), asOwnUse({}));
   }
 
   /** Ends the temporary pin under which a write has added its content. */

@@ -1,3 +1,4 @@
+import { asOwnUse } from '../../kit/own-use.ts';
 import { deletionTime } from '../../kit/time/deletion-time.ts';
 import { waitOf } from '../../kit/waiting.ts';
 import type { StoreCallOptions } from '../../services/collections/index.ts';
@@ -74,11 +75,12 @@ export async function emptyTrash(
     if (await edit(tree, take, call)) count += 1;
   }
   const unpinned: FileId[] = [];
+  const freeing = asOwnUse(waitOf(call));
   for await (const files of deleteChildren(tree, PURGE, call)) {
     if (unpinned.push(...files) < FREED_AT_ONCE) continue;
-    await tree.files.free(unpinned.splice(0), waitOf(call));
+    await tree.files.free(unpinned.splice(0), freeing);
   }
-  if (unpinned.length > 0) await tree.files.free(unpinned, waitOf(call));
+  if (unpinned.length > 0) await tree.files.free(unpinned, freeing);
   return count;
 }
 

@@ -72,7 +72,7 @@ export async function addFolder(
   // Visitors do not need the table of types.
   const { default: mime } = await files.ring.environment.external(imported(import('mime/lite')));
   const index = new Map<string, { id: FileId; type: string }>();
-  // A large folder takes longer than `add` waits before it warns of a file without a named pin.
+  // With a named pin, the files of a publication that fails are collected.
   const adding = { ...options, pin: 'sites/new' };
   let size = 0;
   const add = async ([path, file]: [string, SiteFile]): Promise<void> => {

@@ -9,7 +9,6 @@ import type { Disk } from './disk/disk.ts';
 import { openDisk } from './disk/open-disk.ts';
 import { FilesError } from './errors.ts';
 import { Keeping } from './keeping/keeping.ts';
-import { PinReminder } from './keeping/pin-reminder.ts';
 import type { Location, Transfer } from './keeping/port.ts';
 import { portOf } from './keeping/ring-port.ts';
 import type { KeepingTiming } from './keeping/timing.ts';
@@ -108,8 +107,9 @@ export class SharedFiles {
     const swarm = new Swarm({ ring, disk, onError, access: this.#callbacks });
     onAbort(signal, () => swarm.close(signal.reason as FilesError));
     const environment = { ...ring.environment, reportError: onError };
+    const isGuarded = (): boolean => this.#callbacks.authorize !== undefined;
     const vault = new VaultLink(ring, {
-      isGuarded: () => this.#callbacks.authorize !== undefined,
+      isGuarded,
       read: (id, work) => swarm.fetch(id, ownOnly).run(work),
     });
     const time = vault.confirming(sharedTime(ring));
@@ -123,8 +123,7 @@ export class SharedFiles {
     const keeping = new Keeping({ ...settings, disk, port, transfer, holdPage, vault, unsent });
     onAbort(signal, () => keeping.close());
     const space = disk.isDurable ? settings.space : 0;
-    const reminder = new PinReminder({ port, signal });
-    const parts = { ring, disk, space, swarm, keeping, reminder, vault, asks, signal };
+    const parts = { ring, disk, space, swarm, keeping, vault, isGuarded, asks, signal };
     // The service worker has a handle of its own, so that its responses outlast the others.
     onAbort(signal, serveFiles(new TabFiles(parts, settings.copies, () => {})));
     return parts;

@@ -1,7 +1,7 @@
 import type { Tabring, Transaction } from '../../index.ts';
 import { beginActivity } from '../../kit/activity.ts';
 import { closing, Resource, type Closing } from '../../kit/closing.ts';
-import { offlineFiles } from '../../kit/offline-files.ts';
+import { asOwnUse, OWN_USE } from '../../kit/own-use.ts';
 import { asService, reportOutsideWrite } from '../../kit/transactions.ts';
 import { tieTo } from '../../kit/unawaited.ts';
 import { onAbort, unlessAborted, waitOf, withSignals, withTimeout } from '../../kit/waiting.ts';
@@ -12,7 +12,6 @@ import { checkBytes, checkCopies, checkFetchOptions, checkId } from './arguments
 import type { Disk } from './disk/disk.ts';
 import { checks, FilesError } from './errors.ts';
 import type { Keeping } from './keeping/keeping.ts';
-import type { PinReminder } from './keeping/pin-reminder.ts';
 import { checkPinName } from './keeping/pins.ts';
 import type { Bytes } from './manifest.ts';
 import { PASSING } from './passing.ts';
@@ -32,8 +31,9 @@ export interface FilesParts {
   readonly space: number;
   readonly swarm: Swarm;
   readonly keeping: Keeping;
-  readonly reminder: PinReminder;
   readonly vault: VaultLink;
+  /** Whether the tab has `authorize`. */
+  isGuarded(): boolean;
   /** Whether the page asks before it unloads during a write of the files, or of an app on them. */
   readonly asks: boolean;
   /** Fires when they are closed for all handles. */
@@ -74,14 +74,10 @@ export class TabFiles extends Resource implements api.Files {
     const release = cache ? undefined : beginWrite(this);
     let adding: Promise<api.AddedFile> | undefined;
     try {
-      const file = await this.#transfer(
+      return await this.#transfer(
         options,
         signal => (adding = addOrSave(data, { ...options, copies, signal }, this.#parts)),
       );
-      // A caller that names the pin knows that it ends. An offline edit may bring its pin much later.
-      const isPlain = !cache && options.pin === undefined && !offlineFiles.has(this.ring);
-      if (isPlain) this.#parts.reminder.onAdded(file.id);
-      return file;
     } finally {
       release?.();
       await Promise.allSettled([adding]); // A call that is ended early first removes its pieces.
@@ -143,7 +139,7 @@ export class TabFiles extends Resource implements api.Files {
     if (typeof (tx as Partial<Transaction> | null)?.partition !== 'function') {
       throw checks.refusal('tx', 'a transaction', tx);
     }
-    const pins = this.#parts.keeping.in(tx);
+    const pins = this.#parts.keeping.in(tx, this.ring);
     const tied = (call: () => Promise<void>): Promise<void> => tieTo(tx, call());
     return {
       pin: (id, name, options) => tied(async () => pins.pin(checkId(id), name, options)),
@@ -179,7 +175,14 @@ export class TabFiles extends Resource implements api.Files {
     reportOutsideWrite('files.free');
     if (!Array.isArray(ids)) throw checks.refusal('ids', 'an array', ids);
     const checked = ids.map(checkId);
-    return this.#call(options, signal => this.#parts.keeping.free(checked, { signal }));
+    const { keeping } = this.#parts;
+    return this.#call(options, signal =>
+      keeping.free(checked, OWN_USE in options ? asOwnUse({ signal }) : { signal }),
+    );
+  }
+
+  unpinned(options: WaitOptions = {}): Promise<api.AddedFile[]> {
+    return this.#call(options, () => this.#parts.keeping.unpinned());
   }
 
   metrics(): api.FilesMetrics {

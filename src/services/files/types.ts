@@ -48,7 +48,7 @@ export interface AddOptions extends WaitOptions {
   readonly copies?: number;
   /** This browser does not count as a keeper, so all copies go to other disks. */
   readonly elsewhere?: boolean;
-  /** A name for the pin of 24 hours, so that `unpin` can end it early, and `pin` can make it last. */
+  /** Keeps the file only for 24 hours, with a pin of this name. `unpin` ends that early, and `pin` makes it last. */
   readonly pin?: string;
   /** Stores the file as cache only: it has no record, pin or keeper, and readers must pass `holders`. */
   readonly cache?: boolean;
@@ -128,13 +128,13 @@ export interface KeptOptions extends WaitOptions {
 
 /** Options of `pin`. */
 export interface PinOptions {
-  /** The pin ends after 24 hours, like that of `add`. A lasting pin of the same name stays. */
+  /** The pin ends after 24 hours, like the `pin` of `add`. A lasting pin of the same name stays. */
   readonly temporary?: boolean;
 }
 
 /** Pins within a transaction. A file is kept while it has a pin. */
 export interface Pins {
-  /** Adds a pin of this name. Rejects with `not-found` or `gone`. */
+  /** Adds a pin of this name. A lasting one takes the file over from its plain `add`. Rejects with `not-found` or `gone`. */
   pin(id: FileId, name: string, options?: PinOptions): Promise<void>;
   /** Removes the pin of this name, if there is one. */
   unpin(id: FileId, name: string): Promise<void>;
@@ -164,7 +164,10 @@ export interface Files extends Closable {
   /** The default number of copies. */
   readonly copies: number;
 
-  /** Stores a file on this browser's disk and pins it for 24 hours. Other tabs can read it from then on. */
+  /**
+   * Stores a file on this browser's disk. Other tabs can read it from then on. It is kept until it is freed, or has been
+   * pinned or attached and then released.
+   */
   add(data: FileData, options?: AddOptions): Promise<AddedFile>;
   /** Streams checked bytes of a file. It fetches only a little ahead of its reader, and stops when it is cancelled. */
   read(id: FileId, options?: ReadOptions): ReadableStream<Uint8Array<ArrayBuffer>>;
@@ -188,8 +191,13 @@ export interface Files extends Closable {
   pin(id: FileId, name: string, options?: PinOptions & WaitOptions): Promise<void>;
   /** Removes a pin in a transaction of its own. */
   unpin(id: FileId, name: string, options?: WaitOptions): Promise<void>;
-  /** Deletes those of the files that have no pin now, instead of a day later. The others stay. */
+  /**
+   * Gives the files up. Those without a pin are deleted now, or about two days after a recent `add`. The others stay until
+   * their last pin ends.
+   */
   free(ids: readonly FileId[], options?: WaitOptions): Promise<void>;
+  /** Lists the files that no pin or attachment names, except those added in about the last day. */
+  unpinned(options?: WaitOptions): Promise<AddedFile[]>;
   metrics(): FilesMetrics;
   /** Ends this handle's calls with `closed`. The last handle of a ring also stops serving. The files stay on the disk. */
   close(): Closing;

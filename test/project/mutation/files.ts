@@ -3,7 +3,11 @@ import { mutantsOf, type Area } from './mutant.ts';
 /** The swarm of files: no unchecked byte leaves it, and its memory does not grow with a file. */
 export const filesArea: Area = {
   name: 'files',
-  tests: ['test/services/files/faults.sim.test.ts', 'test/services/files/memory.test.ts'],
+  tests: [
+    'test/services/files/faults.sim.test.ts',
+    'test/services/files/memory.test.ts',
+    'test/services/files/holds.test.ts',
+  ],
   mutants: mutantsOf({
     'src/services/files/swarm/local-copy.ts': {
       'received-piece-unchecked': {
@@ -20,6 +24,13 @@ export const filesArea: Area = {
         source: `return id === this.id ? manifest : null;`,
         replacement: `return id ? manifest : null;`,
         why: 'A holder chooses the hashes against which its pieces are checked.',
+      },
+    },
+    'src/services/files/keeping/holds.ts': {
+      'pin-takes-over-any-add': {
+        source: `if (hold === undefined) return pin === undefined ? record : withoutSoleHold(record);`,
+        replacement: `if (hold === undefined) return record;`,
+        why: 'Releasing another use of equal content deletes a file whose id a row stores.',
       },
     },
     'src/services/files/swarm/download.ts': {

@@ -6,6 +6,7 @@ import {
   openFiles,
   type AccessRequest,
 } from '../../../src/services/files/index.ts';
+import { backUp, verifySnapshot } from '../../../src/snapshots/index.ts';
 import { long } from '../../support/scale.ts';
 import {
   bytesOf,
@@ -199,6 +200,23 @@ describe('files', () => {
       await lax.close();
       await second.close();
       expect(disk!.signal.aborted).to.equal(true);
+    }));
+
+  it('guard a small file too, also if it was added without a guard before', () =>
+    simulateAlone(2, async ({ files: [open, eve], open: openTab }) => {
+      const authorize = ({ proof }: AccessRequest) => proof === 'committee';
+      const earlier = await open!.add('The minutes');
+      const ann = await openFiles(open!.ring, { authorize });
+      const bob = await openTab({ prove: () => 'committee' });
+      const note = await ann.add('The code is 4711.');
+      await ann.add('The minutes');
+
+      for (const { id } of [note, earlier]) expect(await codeOf(eve!.blob(id))).to.equal('denied');
+      expect(await (await bob.blob(note.id)).text()).to.equal('The code is 4711.');
+      const snapshot = Buffer.from(await bytesOf(backUp(eve!.ring, { files: false })));
+      expect(snapshot.includes('4711')).to.equal(false);
+      const { fileCount } = await verifySnapshot(await bytesOf(backUp(bob.ring)));
+      expect(fileCount).to.equal(2);
     }));
 
   it('offer no space without a lasting disk', () =>

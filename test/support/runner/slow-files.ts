@@ -124,6 +124,7 @@ const BY_FIRST_TEST = [
   'services/collections/versions/deploys',
   'services/files/disk/browser-disk.page',
   'services/files/files.sim',
+  'services/files/holds',
   'services/files/keeping/keeping',
   'services/management/aggregation',
   'services/management/built-in/tab-loops',

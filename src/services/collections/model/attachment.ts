@@ -29,7 +29,7 @@ export function isSameFile(a: Attachment, b: Attachment): boolean {
   return a.id === b.id && a.size === b.size;
 }
 
-/** A bare id in such a field would be stored without a pin, and its file would be deleted a day later. */
+/** A bare id in such a field would be stored without a pin, so a client's upload would be deleted a day later. */
 export function checkAttachments(
   fields: readonly string[],
   before: StoredRow | undefined,

@@ -1,5 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { toHex } from '../../../kit/bytes.ts';
+import { endHold, holdToTake } from '../keeping/holds.ts';
 import type { RowTransaction } from '../keeping/port.ts';
 import { revived } from '../keeping/record.ts';
 import { FileRows } from '../keeping/rows.ts';
@@ -25,12 +26,20 @@ export function uploadPinName(person: string): string {
   return `tabring/upload/${person}`;
 }
 
-export async function planPin(tx: object, id: FileId, name: string): Promise<PlannedPin> {
+/** With `ring`, the pin is a new use by that peer, and takes the file over from its plain `add`. */
+export async function planPin(
+  tx: object,
+  id: FileId,
+  name: string,
+  ring?: object,
+): Promise<PlannedPin> {
   const rows = new FileRows(tx as RowTransaction, id);
   const record = await rows.currentRecord();
   const live = record?.droppedAt === null ? record : null;
   const write = (): void => {
-    if (live && live.releasedAt !== null) rows.putRecord(revived(live));
+    const hold = live && ring ? holdToTake(ring, id, live) : undefined;
+    const next = live && hold !== undefined ? endHold(rows, live, hold) : live;
+    if (next && (next !== live || next.releasedAt !== null)) rows.putRecord(revived(next));
     rows.putPin(name);
   };
   return { size: live?.size ?? null, write };

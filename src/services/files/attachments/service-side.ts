@@ -1,11 +1,13 @@
 import type { Tabring } from '../../../index.ts';
+import { withSignals } from '../../../kit/waiting.ts';
+import { addFile, goesInline } from '../add.ts';
 import { hasPiece, pieceBytesOf } from '../disk/disk.ts';
 import { FilesError } from '../errors.ts';
 import { INLINE_BYTES } from '../keeping/record.ts';
 import { hashOf, isHashOfPiece, type Bytes, type Manifest } from '../manifest.ts';
 import { borrowFiles } from '../open-files.ts';
 import type { FilesParts } from '../tab-files.ts';
-import type { FileId, Files } from '../types.ts';
+import type { FileData, FileId, Files } from '../types.ts';
 
 /* The files service, as attachments use it. Not part of the package's API. */
 
@@ -73,10 +75,32 @@ export class IncomingFile {
     const id = this.#id;
     const { size } = this.#manifest;
     const { disk, keeping } = this.#parts;
-    const bytes = size > INLINE_BYTES ? null : ((await disk.read(id, 0)) ?? new Uint8Array());
+    const isInline = goesInline(size, this.#parts.isGuarded());
+    const bytes = isInline ? ((await disk.read(id, 0)) ?? new Uint8Array()) : null;
     const file = { id, size, copies: this.#copies, elsewhere: false, pin, bytes };
     await keeping.register(file, () => disk.retain(id, 'kept'), { signal });
   }
+}
+
+/** Adds a file that was saved beside an outbox: with the hold of its `add`, or else only for a day. */
+export async function addSaved(
+  ring: Tabring,
+  data: FileData,
+  { hold, signal }: { readonly hold: string | undefined; readonly signal: AbortSignal },
+): Promise<void> {
+  const { parts, files } = await borrowFiles(ring);
+  await withSignals([signal, parts.signal], own =>
+    addFile(data, { copies: files.copies, hold, signal: own }, parts),
+  );
+}
+
+/** Ends the hold of an `add` whose edits have failed. */
+export async function endHold(
+  ring: Tabring,
+  { id, name }: { readonly id: FileId; readonly name: string },
+  signal: AbortSignal,
+): Promise<void> {
+  await (await borrowFiles(ring)).parts.keeping.endHold(id, name, { signal });
 }
 
 /** Whether an added file can be read now. */

@@ -1,6 +1,7 @@
 import type { CallOptions } from '../../../index.ts';
 import type { FileId } from '../types.ts';
 import { diskRowIn, isLost } from './disk-row.ts';
+import { enterHold, type Use } from './holds.ts';
 import { ask } from './messages.ts';
 import type { Context, KeepingDisk, RowTransaction } from './port.ts';
 import {
@@ -24,15 +25,13 @@ import type { SoleCopies } from './sole-copies.ts';
 import { MERGE_MS } from './timing.ts';
 
 /** A file that this tab adds. */
-export interface Addition {
+export interface Addition extends Use {
   readonly id: FileId;
   readonly size: number;
   readonly copies: number;
   /** This disk must not be a keeper. */
   readonly elsewhere: boolean;
-  /** The name of the pin that `add` sets, if it has one. */
-  readonly pin?: string | undefined;
-  /** The content of a file of at most `INLINE_BYTES`; otherwise null. */
+  /** The content of a file of at most `INLINE_BYTES`; null for a larger or a guarded one. */
   readonly bytes: Uint8Array | null;
 }
 
@@ -80,7 +79,9 @@ export class Custodian {
         const added = stamped(await this.#added(rows, file), this.#context);
         const entered = await this.#withOwnRole(tx, file.id, added, false);
         rows.putRecord(entered);
-        if (file.bytes && isInline(file)) rows.putBytes(file.bytes);
+        if (file.bytes && isInline(entered)) rows.putBytes(file.bytes);
+        // An earlier `add` without a guard may have put them there.
+        if (entered.isGuarded) rows.delete('bytes');
         return entered;
       }, options);
     });
@@ -126,12 +127,22 @@ export class Custodian {
     work().catch(tolerate(port.environment));
   }
 
-  /** The record after an `add`, which also pins the file for a while. */
-  async #added(rows: FileRows, { size, copies, elsewhere, pin }: Addition): Promise<FileRecord> {
-    const { port, disk, timing } = this.#context;
-    const untilMs = port.time.now() + timing.addedMs;
-    const [former] = await Promise.all([rows.record(), rows.pinUntil(untilMs, pin)]);
-    const own = { adder: disk.id, elsewhere };
+  /** The record after an `add`, which also pins the file. */
+  async #added(rows: FileRows, file: Addition): Promise<FileRecord> {
+    const { port, timing } = this.#context;
+    const [former, hadPin] = await Promise.all([
+      rows.record(),
+      file.hold !== undefined && rows.hasPin(),
+      rows.pinUntil(port.time.now() + timing.addedMs, file.pin),
+    ]);
+
+    const record = await enterHold(rows, this.#renewed(former, file), file, hadPin);
+    const isGuarded = file.bytes === null && isInline(file);
+    return isGuarded ? { ...record, isGuarded } : record;
+  }
+
+  #renewed(former: FileRecord | null, { size, copies, elsewhere }: Addition): FileRecord {
+    const own = { adder: this.#context.disk.id, elsewhere };
     if (former === null || former.droppedAt !== null) {
       return { ...newRecord(size, copies), ...own, holders: former?.holders ?? {} };
     }

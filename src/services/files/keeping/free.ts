@@ -1,6 +1,7 @@
 import type { CallOptions } from '../../../index.ts';
+import { OWN_USE } from '../../../kit/own-use.ts';
 import { Semaphore } from '../../../kit/semaphore.ts';
-import { sleep } from '../../../kit/waiting.ts';
+import { sleep, waitOf } from '../../../kit/waiting.ts';
 import type { FileId } from '../types.ts';
 import { FILES_PER_TRANSACTION } from './collector.ts';
 import { ask } from './messages.ts';
@@ -18,8 +19,8 @@ const HOLDERS_MS = 3_000;
 type Dropped = { readonly id: FileId; readonly record: FileRecord };
 
 /**
- * Drops those of the files that have no pin, and tells their present holders. The transaction reads the pins and writes
- * the record, so a concurrent `pin` or `add` either prevents the drop or sees it.
+ * Ends the holds of the files, drops those that have no pin then, and tells their present holders. The transaction reads
+ * the pins and writes the record, so a concurrent `pin` or `add` either prevents the drop or sees it.
  */
 export async function freeFiles(
   context: Context,
@@ -28,8 +29,6 @@ export async function freeFiles(
   options: CallOptions,
 ): Promise<void> {
   const { port, signal } = context;
-  // The lineage that this one has left may need the files, and its pins arrive only with the merge.
-  if (port.lineage.isContinuation) return;
   const telling: Promise<void>[] = [];
   const queues = new Map<string, Semaphore>();
   const tell = async ({ id: disk, peer }: DiskState, id: FileId): Promise<void> => {
@@ -62,6 +61,11 @@ async function dropUnpinned(
 ): Promise<Dropped[]> {
   const { port } = context;
   const drop = async (rows: FileRows, id: FileId): Promise<Dropped[]> => {
+    const holds = OWN_USE in options ? [] : await rows.holds();
+    for (const hold of holds) rows.deleteHold(hold);
+    // The lineage that this one has left may need the files, and its pins arrive only with the merge.
+    if (port.lineage.isContinuation) return [];
+
     const file = await rows.all();
     const nowMs = stampOf(port.time);
     const { record } = file;
@@ -73,7 +77,7 @@ async function dropUnpinned(
   };
   const dropping = port.transaction(
     tx => Promise.all(ids.map(id => drop(new FileRows(tx, id), id))),
-    options,
+    waitOf(options),
   );
   return (await dropping).flat();
 }

@@ -1,7 +1,7 @@
 import type { CallOptions, Value } from '../../../index.ts';
 import { unlessAborted } from '../../../kit/waiting.ts';
 import { FilesError } from '../errors.ts';
-import type { FileId, FileStatus, KeptOptions, Pins } from '../types.ts';
+import type { AddedFile, FileId, FileStatus, KeptOptions, Pins } from '../types.ts';
 import type { VaultLink } from '../vault/vault-link.ts';
 import { copyOf, Custodian, type Addition } from './custodian.ts';
 import { DISKS, diskRowIn, ownRow } from './disk-row.ts';
@@ -12,7 +12,7 @@ import { pinsIn } from './pins.ts';
 import type { Context, Location, RowTransaction } from './port.ts';
 import { Recruiter } from './recruiter.ts';
 import { Roster } from './roster.ts';
-import { readLiveRecord, readRecord } from './rows.ts';
+import { FileRows, listUnpinned, readLiveRecord, readRecord } from './rows.ts';
 import { Service } from './service.ts';
 import { SoleCopies } from './sole-copies.ts';
 import { inspect, type Inspection } from './status.ts';
@@ -113,14 +113,27 @@ export class Keeping {
     }
   }
 
-  /** Drops those of the files that have no pin, and has their present holders delete them. */
+  /** Ends the holds of the files, drops those that have no pin then, and has their present holders delete them. */
   async free(ids: readonly FileId[], options: CallOptions = {}): Promise<void> {
     await freeFiles(this.#context, this.#roster, ids, options);
     for (const id of ids) if (!copyOf(this.#context.disk, id)) this.#sole.delete(id);
   }
 
-  in(tx: RowTransaction): Pins {
-    return pinsIn(tx, this.#context);
+  /** The files that only holds keep, or nothing. */
+  unpinned(): Promise<AddedFile[]> {
+    return listUnpinned(this.#context.port);
+  }
+
+  /** Ends one hold. Without a pin, its file is then collected. */
+  endHold(id: FileId, hold: string, options: CallOptions): Promise<void> {
+    return this.#context.port.transaction(
+      async tx => new FileRows(tx, id).deleteHold(hold),
+      options,
+    );
+  }
+
+  in(tx: RowTransaction, ring: object = this): Pins {
+    return pinsIn(tx, this.#context, ring);
   }
 
   /** Stops serving the disk and recruiting. */

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import type { Context } from './port.ts';
 
-/** Files up to this size also lie in the ring's store, so they can be read while no keeper is present. */
+/** Files up to this size also lie in the ring's store, unless they are guarded. They can be read while no keeper is present. */
 export const INLINE_BYTES = 2048;
 
 export const fileIdSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/));
@@ -22,6 +22,10 @@ const recordSchema = v.object({
   droppedAt: v.nullable(amountSchema),
   /** The disk that has begun a period of this file while no second clock agreed with its own. */
   unconfirmedBy: v.exactOptional(diskIdSchema),
+  /** The hold of the file's only `add`; see `holds.ts`. */
+  soleHold: v.exactOptional(v.string()),
+  /** A small file that a tab with `authorize` has added. Every peer can read the ring, so its bytes stay out of it. */
+  isGuarded: v.exactOptional(v.literal(true)),
 });
 
 /** What the ring stores about a file. */
@@ -58,8 +62,13 @@ export function stamped(
   return port.time.isConfirmed ? record : { ...record, unconfirmedBy: disk.id };
 }
 
-export function isInline({ size }: Pick<FileRecord, 'size'>): boolean {
-  return size <= INLINE_BYTES;
+export function withoutSoleHold(record: FileRecord): FileRecord {
+  const { soleHold: _, ...rest } = record;
+  return rest;
+}
+
+export function isInline({ size, isGuarded }: Pick<FileRecord, 'size' | 'isGuarded'>): boolean {
+  return size <= INLINE_BYTES && !isGuarded;
 }
 
 /** The most keepers that a record lists, not counting lost disks. */

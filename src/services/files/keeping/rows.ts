@@ -4,7 +4,7 @@ import type { RangeOptions, Value } from '../../../index.ts';
 import { toHex } from '../../../kit/bytes.ts';
 import { FilesError } from '../errors.ts';
 import { FILE_BYTES_MAX } from '../manifest.ts';
-import type { FileId } from '../types.ts';
+import type { AddedFile, FileId } from '../types.ts';
 import type { RingPort, RowTransaction } from './port.ts';
 import { fileIdSchema, parseRecord, revived, type FileRecord } from './record.ts';
 
@@ -13,6 +13,7 @@ import { fileIdSchema, parseRecord, revived, type FileRecord } from './record.ts
  *
  *   r/ID       the record
  *   p/ID/NAME  a pin: true, or the time until which it lasts
+ *              a name that begins with `tabring/added/` is a hold; see `holds.ts`
  *   t/ID       the time until which the file is pinned without a name
  *   b/ID       the bytes of an inline file
  *   v/ID/KEY   the size of a file whose blobs in the vault have this key; `guarded` in its place keeps the file out
@@ -27,6 +28,8 @@ export const SHARDS: readonly string[] = '0123456789abcdef'.split('');
 export const UNNAMED = 'tabring/files/unnamed';
 
 export const GUARDED = 'guarded';
+
+const HOLD_PREFIX = 'tabring/added/';
 
 const PAGE_ROWS = 1_000;
 const KEY_PATTERN = /^([0-9a-f]{64}|guarded)$/;
@@ -43,6 +46,8 @@ export function prefixOf(key: string): string {
 export interface StoredFile {
   record: FileRecord | null;
   hasPin: boolean;
+  /** Whether it has a pin that is no hold. Only a scan says so. */
+  hasNamedPin?: boolean;
   pinnedUntil: number | null;
   /** The names of the temporary pins, and when each ends. Only a scan lists them. */
   temporaryPins?: [name: string, untilMs: number][];
@@ -117,6 +122,26 @@ export class FileRows {
     this.#rows.put(`p/${this.#id}/${name}`, true);
   }
 
+  async hasPin(): Promise<boolean> {
+    const { entries } = await this.#rows.range({ prefix: `p/${this.#id}/`, limit: 1 });
+    return entries.length > 0;
+  }
+
+  /** The names of the file's holds. */
+  async holds(): Promise<string[]> {
+    const prefix = `p/${this.#id}/${HOLD_PREFIX}`;
+    const { entries } = await this.#rows.range({ prefix, limit: PAGE_ROWS });
+    return entries.map(([sortKey]) => sortKey.slice(prefix.length));
+  }
+
+  putHold(name: string): void {
+    this.putPin(HOLD_PREFIX + name);
+  }
+
+  deleteHold(name: string): void {
+    this.deletePin(HOLD_PREFIX + name);
+  }
+
   /** Pins the file at least until this time. A lasting pin of this name stays as it is. */
   async pinUntil(untilMs: number, name?: string): Promise<void> {
     const former = await this.#rows.get(this.#keyOfPin(name));
@@ -146,12 +171,9 @@ export class FileRows {
   }
 
   async #pins(): Promise<Pick<StoredFile, 'hasPin' | 'pinnedUntil'>> {
-    const [{ entries }, until] = await Promise.all([
-      this.#rows.range({ prefix: `p/${this.#id}/`, limit: 1 }),
-      this.#rows.get(`t/${this.#id}`),
-    ]);
+    const [hasPin, until] = await Promise.all([this.hasPin(), this.#rows.get(`t/${this.#id}`)]);
     const pinnedUntil = until === undefined ? null : parseTime(until);
-    return { hasPin: entries.length > 0, pinnedUntil };
+    return { hasPin, pinnedUntil };
   }
 }
 
@@ -174,11 +196,16 @@ export async function readLiveRecord(port: RingPort, id: FileId): Promise<FileRe
   return checkLive(id, current);
 }
 
-/** Whether the file exists, and has at most temporary pins. */
-export async function lacksLastingPin(port: RingPort, id: FileId): Promise<boolean> {
-  const { entries } = await port.range(partitionOf(id), { prefix: `p/${id}/`, limit: PAGE_ROWS });
-  if (entries.some(([, value]) => value === true)) return false;
-  return (await readRecord(port, id))?.droppedAt === null;
+/** The files that are not dropped, and have no other pins than holds. */
+export async function listUnpinned(port: RingPort): Promise<AddedFile[]> {
+  const scans = await Promise.all(SHARDS.map(shard => scanShard(port, shard, 'all')));
+  const unpinned: AddedFile[] = [];
+  for (const [id, { record, hasNamedPin, pinnedUntil }] of scans.flatMap(scan => [...scan])) {
+    if (record?.droppedAt !== null || hasNamedPin || pinnedUntil !== null) continue;
+
+    unpinned.push({ id, size: record.size });
+  }
+  return unpinned;
 }
 
 export async function readBytes(port: RingPort, id: FileId): Promise<Uint8Array | null> {
@@ -205,6 +232,7 @@ export async function scanShard(
     files.set(id, file);
     if (kind === 'r') file.record = parseRecord(value);
     if (kind === 'p') file.hasPin = true;
+    if (kind === 'p' && !sortKey.startsWith(`p/${id}/${HOLD_PREFIX}`)) file.hasNamedPin = true;
     if (kind === 'p' && typeof value === 'number') {
       (file.temporaryPins ??= []).push([sortKey.slice(`p/${id}/`.length), value]);
     }

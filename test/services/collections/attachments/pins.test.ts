@@ -12,7 +12,6 @@ import {
 import { openFiles } from '../../../../src/services/files/index.ts';
 import { codeOf, errorOf } from '../../../support/errors.ts';
 import { withRings } from '../../../support/world.ts';
-import { expectWarning } from '../../../support/warnings.ts';
 import { firstRunOf } from '../first-run.ts';
 import { pinFaults } from './pin-faults.ts';
 
@@ -129,21 +128,19 @@ describe('the pins of attachments', () => {
     }));
 
   it('keep a file for as long as a row has it, under the options of a later openFiles', () =>
-    expectWarning(/has no pin a minute after files\.add/, () =>
-      withRings({ count: 1, settleMs: 0, withinMs: 120 * MINUTE_MS }, async ([ring], sim) => {
-        const docs = docsOf(ring);
-        await docs.ready();
-        const timing = { addedMs: MINUTE_MS, releasedMs: MINUTE_MS, collectMs: MINUTE_MS };
-        const files = await openFiles(ring, { timing });
-        const [a, b] = await addTwo(ring);
-        await docs.insert({ id: 'x', front: a, back: b });
-        await docs.update('x', { back: null });
-        await sim.sleep(10 * MINUTE_MS);
-        expect([
-          (await docs.file('x', 'front')).size,
-          await codeOf(files.status(b.id)),
-        ]).to.deep.equal([3_000, 'gone']);
-        expect(await codeOf(openFiles(ring, { space: 1 }))).to.equal('invalid-argument');
-      }),
-    ));
+    withRings({ count: 1, settleMs: 0, withinMs: 120 * MINUTE_MS }, async ([ring], sim) => {
+      const docs = docsOf(ring);
+      await docs.ready();
+      const timing = { addedMs: MINUTE_MS, releasedMs: MINUTE_MS, collectMs: MINUTE_MS };
+      const files = await openFiles(ring, { timing });
+      const [a, b] = await addTwo(ring);
+      await docs.insert({ id: 'x', front: a, back: b });
+      await docs.update('x', { back: null });
+      await sim.sleep(10 * MINUTE_MS);
+      expect([
+        (await docs.file('x', 'front')).size,
+        await codeOf(files.status(b.id)),
+      ]).to.deep.equal([3_000, 'gone']);
+      expect(await codeOf(openFiles(ring, { space: 1 }))).to.equal('invalid-argument');
+    }));
 });

@@ -25,7 +25,7 @@ const TIMING = {
 /** Long enough to notice an absence, and to repair after it. */
 const SPREAD_MS = 25_000;
 
-/** Long enough for an added file without a pin to be deleted. */
+/** Long enough for a freed file without a pin to be deleted. */
 const GARBAGE_MS = 45_000;
 
 interface Person {
@@ -171,6 +171,7 @@ class Keepers {
 
   async #add(files: Files, content: Uint8Array<ArrayBuffer>): Promise<string> {
     const { id } = await files.add(content, { elsewhere: files.space === 0 });
+    await files.free([id]); // It now lasts for `addedMs`, unless it gets a pin.
     this.#contents.set(id, content);
     return id;
   }

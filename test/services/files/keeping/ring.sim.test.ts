@@ -22,8 +22,8 @@ describe('keeping files (simulated)', () => {
       async ({ simulation, files: [files] }) => {
         const { ring } = files!;
         const [kept, dropped] = [
-          await files!.add(sample(3_000, 1)),
-          await files!.add(sample(3_000, 2)),
+          await files!.add(sample(3_000, 1), { pin: 'draft' }),
+          await files!.add(sample(3_000, 2), { pin: 'draft' }),
         ];
         await ring.transaction(tx => files!.in(tx).pin(kept.id, 'post/1'));
         const failing = ring.transaction(async tx => {

@@ -120,7 +120,7 @@ describe('in real browsers', () => {
     const reader = await open('guest', 0, context);
     const [first, second] = await keeper.evaluate(async () => {
       const { files, grants, guarded, blobOf } = window.opened;
-      const added = await Promise.all([1, 2].map(() => files.add(blobOf('', 9_000))));
+      const added = await Promise.all([9_000, 90].map(size => files.add(blobOf('', size))));
       for (const { id } of added) guarded.set(id, `${grants.key}/photos/${id}`);
       return added.map(({ id }) => id) as [string, string];
     });

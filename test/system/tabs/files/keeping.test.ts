@@ -99,6 +99,33 @@ describe('a file in browsers with profiles on disk', () => {
     for (const other of others) assert.ok(other.equals(good!));
   });
 
+  it('outlasts a draft without a pin, until it is listed and freed', async () => {
+    const tab = await reader.browser.openTab('/test/system/tabs/pages/keeping.html');
+    const timing = { addedMs: 200, releasedMs: 200, collectMs: 200 };
+    const [plain, draft] = await tab.evaluate(
+      async options => {
+        await keeping.join({ network: 'alone' });
+        await keeping.open(options);
+        const { files, sample } = keeping;
+        return [
+          await files.add(sample(3_000)),
+          await files.add(sample(4_000), { pin: 'draft' }),
+        ] as const;
+      },
+      { timing },
+    );
+    const failureOf = (file: string): Promise<string> =>
+      tab.evaluate(one => keeping.failure(keeping.files.status(one)), file);
+
+    const isGone = (failure: string): boolean => failure.startsWith('gone: ');
+    assert.match(await untilTrue(() => failureOf(draft.id), isGone, WITHIN_MS), /^gone: /);
+    assert.deepEqual(await tab.evaluate(() => keeping.files.unpinned()), [plain]);
+
+    await tab.evaluate(file => keeping.files.free([file]), plain.id);
+    assert.match(await failureOf(plain.id), /^gone: /);
+    await tab.close();
+  });
+
   long(it)('is healed when a bit flips on a keeper', async () => {
     const path = storedFile(survivor);
     const good = readFileSync(path);

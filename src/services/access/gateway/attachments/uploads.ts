@@ -1,4 +1,5 @@
 import type { Transaction } from '../../../../index.ts';
+import { asOwnUse } from '../../../../kit/own-use.ts';
 import { sharedTime } from '../../../../kit/time/index.ts';
 import { onAbort } from '../../../../kit/waiting.ts';
 import {
@@ -116,7 +117,7 @@ export class Uploads {
       return others.slice(0, ABANDONED_COUNT_MAX);
     });
     for (const id of ids) this.#close(id);
-    if (ids.length > 0) await (await filesOf(this.#services.ring)).free(ids, { signal });
+    if (ids.length > 0) await (await filesOf(this.#services.ring)).free(ids, asOwnUse({ signal }));
     return ids.length;
   }
 

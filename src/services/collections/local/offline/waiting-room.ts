@@ -12,6 +12,7 @@ import { idOf, type Action, type Failure, type SavedAction } from './disk/record
 import { EarlierEdits, orderOf, type Order } from './edit-order.ts';
 import type { Mirror } from './outbox/mirror.ts';
 import type { SavedFiles } from './saved-files.ts';
+import type { Edits } from './saved-holds.ts';
 
 const UPLOADS_AT_ONCE = 3;
 /** Half of the writers that a receipt remembers, so that it forgets none whose action is still in the outbox. */
@@ -36,6 +37,10 @@ interface RoomPorts extends WaitingPorts {
   upload(id: string, rows: Order['rows'], signal: AbortSignal, isOnce: boolean): Promise<void>;
   /** Gives up some reservations of other files than these, and resolves to their number. Only a client has a quota. */
   abandon?(keeps: string[], signal: AbortSignal): Promise<unknown>;
+  /** Hears of the edits with files. Only a peer has holds, which follow them. */
+  readonly follow?: (edits: Edits) => Promise<void>;
+  /** Further files that must stay saved, because the ring does not have their holds yet. */
+  owed?(): Promise<string[]>;
 }
 
 /** The work for one waiting edit. `outcome` is set when its files are uploaded, or one is refused. */
@@ -63,6 +68,8 @@ export class WaitingRoom {
   #seen: readonly unknown[] = [];
   /** The files that edits named at the last sweep; null before the first. */
   #named: ReadonlySet<string> | null = null;
+  /** The pending edits that `follow` has last heard of; null before the first pass. */
+  #followedIds: string | null = null;
   #isDue = false;
   #isRunning = false;
 
@@ -139,6 +146,7 @@ export class WaitingRoom {
   async #pass(): Promise<void> {
     const { mirror } = this.#ports;
     if (!mirror.meta) await mirror.catchUp();
+    await this.#follow();
     const waitingIds = new Set(mirror.waiting.map(idOf));
     for (const [id, { ending }] of this.#jobs) {
       if (waitingIds.has(id)) continue;
@@ -240,13 +248,32 @@ export class WaitingRoom {
     }
   }
 
+  /** Runs before an edit leaves the room, so that none commits unheard of. */
+  async #follow(): Promise<void> {
+    const { mirror, follow } = this.#ports;
+    const actions = [...mirror.waiting, ...mirror.actions].filter(({ files }) => files?.length);
+    const pending = new Map(actions.map(action => [idOf(action), action.files ?? []]));
+    const ids = [...pending.keys()].sort().join();
+    if (!follow || ids === this.#followedIds) return;
+
+    const mayHaveCommitted = (id: string): boolean =>
+      mirror.rejected.some(
+        one => idOf(one.action) === id && one.failure.code === 'outcome-unknown',
+      );
+    const hasFailed = (id: string): boolean => mirror.isRejected(id) && !mayHaveCommitted(id);
+    await follow({ pending, hasFailed });
+    this.#followedIds = ids;
+  }
+
   /** A rejected edit keeps its files, because it may be retried. */
   async #sweep(): Promise<void> {
     const { mirror, saved } = this.#ports;
     const rejected = mirror.rejected.map(({ action }) => action);
     const all = [...mirror.waiting, ...mirror.actions, ...mirror.fresh.keys(), ...rejected];
     const named = new Set(all.flatMap(({ files = [] }) => files));
-    if (!this.#named || [...this.#named].some(id => !named.has(id))) await saved.sweep(named);
+    if (!this.#named || [...this.#named].some(id => !named.has(id))) {
+      await saved.sweep(new Set([...named, ...((await this.#ports.owed?.()) ?? [])]));
+    }
     this.#named = named;
     const ids = new Set(all.map(idOf));
     for (const id of this.#uploadedMs.keys()) if (!ids.has(id)) this.#uploadedMs.delete(id);

@@ -31,6 +31,13 @@ export type Usage = {
 /** A row, by its name. */
 export type Holder = Pick<Holding, 'collection' | 'row'>;
 
+interface Terms {
+  readonly fields: readonly string[];
+  readonly isChecked: boolean;
+  /** The ring of the tab that writes. */
+  readonly store: object;
+}
+
 export const USED = 'tabring/attachments/used';
 export const NO_USAGE: Usage = { bytes: 0, revision: 0 };
 
@@ -55,7 +62,7 @@ export async function planAttachments(
   tx: StoreTransaction,
   holder: Holder,
   rows: Record<'before' | 'after', StoredRow | undefined>,
-  { fields, isChecked }: { readonly fields: readonly string[]; readonly isChecked: boolean },
+  { fields, isChecked, store }: Terms,
 ): Promise<() => void> {
   const had = attachmentsOf(rows.before, fields);
   const has = attachmentsOf(rows.after, fields);
@@ -70,7 +77,7 @@ export async function planAttachments(
   // The releases come first, so that a replaced file makes room for its successor.
   const writes = await allOf([
     ...lost.map(detach),
-    ...gained.map(file => planHold(tx, holder, file, isChecked ? { attacher } : null)),
+    ...gained.map(file => planHold(tx, holder, file, isChecked ? { attacher, store } : null)),
   ]);
   return () => writes.forEach(write => write());
 }
@@ -80,15 +87,17 @@ export async function planHold(
   tx: StoreTransaction,
   holder: Holder,
   file: Attachment,
-  checks: { readonly attacher: Attacher | undefined } | null,
+  checks: { readonly attacher: Attacher | undefined; readonly store: object } | null,
 ): Promise<() => void> {
   const holdings = tx.partition(holdingsOf(file.id));
   const key = holdingKey(file.id, holder);
   // First, so that no other error tells whether the file exists.
   const charge = await checks?.attacher?.admit(file);
+  // A client's file comes from its upload, and never from a peer's `add`.
+  const peer = checks && !checks.attacher ? checks.store : undefined;
   const [known, pin, counter] = await Promise.all([
     holdings.get(key),
-    planPin(tx, file.id, rowPinName(holder.collection, holder.row)),
+    planPin(tx, file.id, rowPinName(holder.collection, holder.row), peer),
     charge && counterOf(tx, charge.payer),
   ]);
   if (checks && pin.size === null) {

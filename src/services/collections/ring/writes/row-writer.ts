@@ -138,7 +138,7 @@ export async function writeRow(
     if (schema.files) {
       const { planAttachments } = await loadLedger(layout.store);
       const holder = { collection: layout.name.slice('collection/'.length), row: id };
-      const terms = { fields: schema.files, isChecked: checking !== 'never' };
+      const terms = { fields: schema.files, isChecked: checking !== 'never', store: layout.store };
       writes.push(await planAttachments(tx, holder, { before, after }, terms));
     }
     const planned = { schema, id, before, after };
