@@ -5,7 +5,7 @@ import type { Simulation } from '../../src/simulation/index.ts';
 import { backUp, verifySnapshot, type SnapshotProgress } from '../../src/snapshots/index.ts';
 import { codeOf, errorOf } from '../support/errors.ts';
 import { CONTINUING, FORKING, until, untilWhole, withRings, World } from '../support/world.ts';
-import { bytesOf, captureCount, keysOf, nextId } from './world.ts';
+import { bytesOf, captureCount, keysOf } from './world.ts';
 
 const KIB = 1_024;
 const ON_DISK = {
@@ -172,12 +172,12 @@ describe('backUp', () => {
     const { sim } = world;
     await sim.drive(async () => {
       const older = await world.join();
-      sim.block(older.id, nextId(sim));
+      sim.partition([[older.id], []]); // The next tab is in the empty group.
       const younger = await world.join();
       assert.notEqual(younger.lineage.id, older.lineage.id);
       const values = await putAll(younger, 400, i => i);
       sim.heal();
-      await until(sim, () => sim.tabOf(older).peer!.keeper!.items.size > 10, { everyMs: 5 });
+      await until(sim, () => (sim.tabOf(older).peer?.keeper?.items.size ?? 0) > 10, { everyMs: 5 });
       const { code, message } = await errorOf(bytesOf(backUp(older, { timeoutMs: 1 })));
       assert.deepEqual([code, /merged/.test(message)], ['busy', true]);
       assert.deepEqual(await keysOf(await bytesOf(backUp(older))), values);
