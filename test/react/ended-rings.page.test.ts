@@ -21,6 +21,7 @@ import { objects, refTo, RingObject } from '../../src/services/objects/index.ts'
 import * as vue from '../../src/vue/index.ts';
 import { join, leaveAll } from '../api/rings.ts';
 import { until, untilEqual } from '../services/collections/tasks.ts';
+import { Stubs } from '../support/stubs.ts';
 
 type Bill = { id: string; title: string };
 
@@ -175,6 +176,38 @@ describe('hooks whose ring ends', function () {
     await until(() => ring.value !== null || error.value !== null);
     expect([ring.value, error.value?.code]).to.deep.equal([null, 'forgotten']);
     scope.stop();
+  });
+
+  it('name the obstacle for as long as their join waits', async () => {
+    const stubs = new Stubs();
+    const realJoin = Tabring.join.bind(Tabring);
+    const returned = Promise.withResolvers<void>();
+    stubs.replace(Tabring, 'join', async (given?: JoinOptions) => {
+      given?.onObstacle?.(new TabringError('data-away', 'nobody with the data is online'));
+      await returned.promise;
+      return realJoin(given);
+    });
+
+    function Waiting(): string {
+      const { ring, obstacle } = useRing(options);
+      return `${ring ? 'ring' : 'none'} ${obstacle?.code}`;
+    }
+
+    const scope = effectScope();
+    try {
+      show(createElement(Waiting));
+      const { ring, obstacle } = scope.run(() => vue.useRing(options))!;
+      await isShown('none data-away');
+      await untilEqual(() => obstacle.value?.code, 'data-away');
+
+      returned.resolve();
+      await isShown('ring undefined');
+      await until(() => ring.value !== null);
+      expect(obstacle.value).to.equal(undefined);
+    } finally {
+      scope.stop();
+      stubs.restore();
+    }
   });
 
   it('let a live function wait while there is no ring', () => {

@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
 import type { JoinOptions } from '../../../../src/index.ts';
+import type { Collection } from '../../../../src/services/collections/index.ts';
 import { assertAccessible } from '../accessible.ts';
 import { NO_GRACE, withBrowser, type Lab, type Tab, type TabBrowser } from '../harness.ts';
+import type {} from '../pages/collections.ts';
 import { get, put, ringPath, untilJoined, withServer } from '../rings.ts';
 
 /*
@@ -12,6 +14,24 @@ import { get, put, ringPath, untilJoined, withServer } from '../rings.ts';
  */
 
 const DEVELOPERS_STEP = /use another network name, or join with mayFound: 'always'/;
+
+const COLLECTIONS = '/test/system/tabs/pages/collections.html';
+
+type Seat = { id: string; by: string };
+declare const seats: Collection<Seat>;
+
+async function openSeats(options: JoinOptions): Promise<void> {
+  const ring = (window.ring = await window.Tabring.join(options));
+  window.problems = [];
+  ring.on('problem', ({ error }) => window.problems.push(error.code));
+  window.collections.outbox(ring, {
+    onError: error => window.problems.push((error as { code: string }).code),
+  });
+
+  const opened = window.collections.collection<Seat>(ring, 'seats', { offline: true });
+  await opened.localRows();
+  Object.assign(window, { seats: opened });
+}
 
 /** Browsers that visit one network in turn. */
 class Visits {
@@ -120,6 +140,42 @@ describe('a network with default options', () => {
         await untilJoined(tab);
         assert.equal(await get(tab, 'seat'), 'Bob');
       }
+    }),
+  );
+
+  it(
+    'lets a browser with offline collections save edits while the data is away',
+    visiting(async (visits, ann, bob) => {
+      const options = { network: 'test', ...withServer(visits.lab) };
+      const open = async (device: BrowserContext): Promise<Tab> => {
+        const tab = await visits.browser.openTab(COLLECTIONS, device);
+        await tab.waitFor(() => 'collections' in window);
+        await tab.evaluate(openSeats, options);
+        return tab;
+      };
+
+      await visits.night(await open(ann));
+      const writer = await open(bob);
+      await writer.evaluate(async () => {
+        await seats.insert({ id: '7', by: 'Bob' });
+        await window.collections.outbox(window.ring!).flush();
+      });
+      await visits.night(writer);
+
+      const looker = await open(ann);
+      await looker.waitFor(() => window.problems.includes('data-away'));
+      await looker.evaluate(async () => {
+        await seats.insert({ id: '7', by: 'Ann' });
+        await seats.insert({ id: '8', by: 'Ann' });
+      });
+
+      await open(bob);
+      await looker.waitFor(() => window.problems.includes('duplicate'));
+      const booked = await looker.evaluate(async () => {
+        await window.collections.outbox(window.ring!).flush();
+        return (await seats.where({}).all()).map(({ id, by }) => `${id} ${by}`);
+      });
+      assert.deepEqual(booked, ['7 Bob', '8 Ann']);
     }),
   );
 
