@@ -4,7 +4,7 @@ import type { Tabring } from '../../../src/index.ts';
 import { collection, exportFile } from '../../../src/services/collections/index.ts';
 import { readSnapshot } from '../../../src/snapshots/index.ts';
 import { snapshotOfStore } from '../../../src/snapshots/store-snapshot.ts';
-import { inContinuingHome, codeOf, inHome, type Home } from '../vault/home.ts';
+import { codeOf, inHome, type Home } from '../vault/home.ts';
 
 const change = (ring: Tabring): Promise<string> => ring.changeSecret({ onSecret: () => {} });
 const billsOf = (ring: Tabring) => collection(ring, 'bills', { offline: true });
@@ -56,7 +56,7 @@ describe('a rival', () => {
     for (const deed of ['changes', 'deletes'] as const) {
       it(
         `who ${deed} a vault that was ${mishap} leaves a browser its copy, and gets nothing of it`,
-        inContinuingHome(async home => {
+        inHome(async home => {
           const { sim } = home;
           const { ann, secret, rival } = await loseChange(home, mishap);
           const ofRival = deed === 'changes' ? await change(rival) : await rival.deleteVault();
