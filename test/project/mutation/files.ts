@@ -7,6 +7,7 @@ export const filesArea: Area = {
     'test/services/files/faults.sim.test.ts',
     'test/services/files/memory.test.ts',
     'test/services/files/holds.test.ts',
+    'test/services/files/vault.sim.test.ts',
   ],
   mutants: mutantsOf({
     'src/services/files/swarm/local-copy.ts': {
@@ -31,6 +32,13 @@ export const filesArea: Area = {
         source: `if (hold === undefined) return pin === undefined ? record : withoutSoleHold(record);`,
         replacement: `if (hold === undefined) return record;`,
         why: 'Releasing another use of equal content deletes a file whose id a row stores.',
+      },
+    },
+    'src/services/files/keeping/custodian.ts': {
+      'sole-copy-waits-for-steward': {
+        source: `for (const [id, record] of records) this.spread(id, record);`,
+        replacement: ``,
+        why: 'The only copy of a file leaves with its author, although another browser was there.',
       },
     },
     'src/services/files/swarm/download.ts': {

@@ -304,6 +304,49 @@ describe('files in a vault', () => {
     }),
   );
 
+  for (const hasRoom of [true, false]) {
+    it(
+      `keeps a new device's photo from just after the folder was put back, in a vault ${hasRoom ? 'with' : 'without'} room`,
+      inHome(async home => {
+        const { sim } = home;
+        const insert = async (ring: Tabring, expense: Expense): Promise<void> => {
+          await expensesOf(ring).insert(expense);
+          await outbox(ring).flush();
+          await sim.sleep(4_000);
+        };
+        let ann = await home.open();
+        await insert(ann, { id: 'taxi' });
+        await home.night(ann);
+        const folder = sim.vault.log.copy();
+        ann = await home.open({}, ann);
+        await insert(ann, { id: 'lunch' });
+        await home.night(ann);
+
+        home.putBack(folder);
+        if (!hasRoom) sim.vault.log.files.bytesMax = 0;
+        const guest = await home.open();
+        const bytes = sample(100_000, 2);
+        await expensesOf(guest).ready();
+        const photo = await (await openFiles(guest)).add(bytes);
+        await insert(guest, { id: 'fuel', photo });
+
+        // Ann's browser merges the two folders. The guest leaves for good before a steward has scanned the records.
+        const merged = new Promise(resolve => guest.on('lineagechange', resolve));
+        ann = await home.open({}, ann);
+        expensesOf(ann);
+        await merged;
+        await sim.sleep(1_250);
+        sim.close(guest);
+        await sim.sleep(10_000);
+        await home.night(ann);
+
+        sim.vault.log.files.bytesMax = 2 ** 30;
+        await visit(home, ann);
+        expect(await readAlone(home, photo.id, bytes)).to.equal(true);
+      }),
+    );
+  }
+
   it(
     'keeps the ring and the files of a removed component open until the upload has ended',
     inHome(async home => {

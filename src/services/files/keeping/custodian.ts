@@ -120,11 +120,22 @@ export class Custodian {
           if (keeper !== disk.id) this.#sole.delete(id);
         },
       });
-      if (outcome === 'enough' && (role === 'spare' || role === 'partial')) {
-        await this.#handOver(id);
-      }
+      if (outcome !== 'enough') return;
+
+      this.#sole.records.delete(id);
+      if (role === 'spare' || role === 'partial') await this.#handOver(id);
     };
     work().catch(tolerate(port.environment));
+  }
+
+  /**
+   * Offers the files that only this disk has to the disks that are present now. A steward would take seconds to find
+   * them, and after a merge longer. By then this browser may have left for good.
+   */
+  spreadSoleCopies(): void {
+    const { records } = this.#sole;
+    if (records.size > 0) this.#roster.forgetStates();
+    for (const [id, record] of records) this.spread(id, record);
   }
 
   /** The record after an `add`, which also pins the file. */

@@ -57,6 +57,11 @@ export class Roster {
     return this.#states.get('', async () => (this.#lastStates = await this.#readStates()));
   }
 
+  /** Makes the next call of `states` read them anew. */
+  forgetStates(): void {
+    this.#states.forget('');
+  }
+
   /** Like `states`, but after this time it settles for the last result. Reads are slow just after a tab has crashed. */
   statesWithin(delayMs: number, signal: AbortSignal): Promise<DiskStates> {
     const reading = this.states();
@@ -138,10 +143,14 @@ class Shared<T> {
     const known = this.#results.get(key);
     if (known) return known;
     const result = load();
-    const forget = (): void => void this.#results.delete(key);
+    const forget = (): void => this.forget(key);
     this.#results.set(key, result);
     const { port, signal } = this.#context;
     result.then(() => sleep(port.environment, SHARE_MS, signal)).then(forget, forget);
     return result;
+  }
+
+  forget(key: string): void {
+    this.#results.delete(key);
   }
 }

@@ -32,6 +32,7 @@ const AUDIT_RETRY_MS = 5 * MINUTE_MS;
 export class Service {
   readonly #context: Context;
   readonly #note: Note;
+  readonly #custodian: Custodian;
   readonly #keeper: Keeper;
   readonly #steward: Steward;
   readonly #heartbeats: Routine;
@@ -44,6 +45,7 @@ export class Service {
   constructor(context: Context, roster: Roster, custodian: Custodian, sole: SoleCopies) {
     const { port, signal } = context;
     this.#context = context;
+    this.#custodian = custodian;
     this.#note = new Note(context);
     const onRoom = (): void => this.#heartbeats.runWithin(CHANGE_MS);
     const onUnsettled = (): void => audits.runWithin(AUDIT_RETRY_MS);
@@ -68,6 +70,7 @@ export class Service {
     const runAll = (): void => {
       this.#heartbeats.runWithin(0);
       audits.runWithin(0);
+      custodian.spreadSoleCopies();
     };
     port.watchLineage(runAll, signal);
     const stopListening = port.time.on('step', () => this.#onStep());
@@ -80,6 +83,11 @@ export class Service {
     // The disk's row has promised too much.
     if (answer === 'full') this.#heartbeats.runWithin(CHANGE_MS);
     return answer;
+  }
+
+  #onMembers(members: readonly PeerId[]): void {
+    this.#steward.onMembers(members);
+    this.#custodian.spreadSoleCopies();
   }
 
   /** After a large step of the shared time, the disk's row would look old, or lie in the future. */
@@ -127,7 +135,7 @@ export class Service {
     await this.#announceIfChanged();
     if (signal.aborted) return timing.auditMs;
     if (this.#isAttending) this.#steward.scanSoon();
-    else port.attend(members => this.#steward.onMembers(members), signal);
+    else port.attend(members => this.#onMembers(members), signal);
     this.#isAttending = true;
     if (isMerging) return MERGE_POLL_MS;
     // First, because a file that is in the vault is no sole copy.

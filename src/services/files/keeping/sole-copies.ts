@@ -10,6 +10,9 @@ const CHECK_MS = 2_000;
 /** The files that have not left this browser. They go to the vault, and meanwhile the page asks before it closes. */
 export class SoleCopies {
   readonly #context: Context;
+  /** The last known record of each. */
+  readonly records = new Map<FileId, FileRecord>();
+  /** Those of which the page is told. */
   readonly #ids = new Set<FileId>();
   /** The files that are on their way to the vault, or to their first other keeper. */
   readonly #sending = new Map<FileId, Promise<void>>();
@@ -24,8 +27,11 @@ export class SoleCopies {
   /** Takes note of a file's latest record. */
   note(id: FileId, record: FileRecord): void {
     const { port, holdPage, unsent, signal } = this.#context;
-    const isWatched = holdPage !== undefined || unsent?.isShown();
-    if (!isWatched || signal.aborted || !this.#isSole(id, record)) return this.delete(id);
+    if (signal.aborted || !this.#isSole(id, record)) return this.delete(id);
+
+    this.records.set(id, record);
+    if (holdPage === undefined && !unsent?.isShown()) return;
+
     this.#ids.add(id);
     this.#release ??= holdPage?.() ?? null;
     this.#checks ??= new Routine(port.environment, signal, () => this.#check());
@@ -35,6 +41,7 @@ export class SoleCopies {
 
   /** The file has another copy, or needs none. */
   delete(id: FileId): void {
+    this.records.delete(id);
     if (this.#ids.delete(id)) this.#tell();
     if (this.#ids.size > 0) return;
     this.#release?.();
