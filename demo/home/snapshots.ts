@@ -57,24 +57,11 @@ async function save(ring: Tabring | null | undefined): Promise<string[]> {
 }
 
 async function load(file: File): Promise<(string | Node)[]> {
-  const { readSnapshotHeader, restore, restoreFiles } = await import('tabring/snapshots');
+  const { readSnapshotHeader, restore } = await import('tabring/snapshots');
   const { network: from } = await readSnapshotHeader(file);
   const suffix = Math.random().toString(36).slice(2, 8);
   const network = `${from.replace(/(?<=^.{24}).+/su, '')}-copy-${suffix}`;
   const { snapshot } = await restore(file, { network });
-  if (snapshot.fileCount > 0) {
-    const [{ Tabring: Ring }, { openFiles }] = await Promise.all([
-      import('tabring'),
-      import('tabring/files'),
-    ]);
-    // The peer does not leave, so that its store stays for the page that the link opens.
-    const files = await openFiles(await Ring.join({ network }), { confirmClose: false });
-    try {
-      await restoreFiles(files, file);
-    } finally {
-      await files.close();
-    }
-  }
   const address = new URL(location.href);
   address.searchParams.set('network', network);
   address.searchParams.delete('store'); // The restored store is on disk.

@@ -5,8 +5,7 @@ import {
   type MemberHost,
 } from '../../src/api/lifecycle/member-host.ts';
 import { Tabring, TabringError, type PeerId } from '../../src/index.ts';
-import { openFiles } from '../../src/services/files/index.ts';
-import { restore, restoreFiles, SnapshotError } from '../../src/snapshots/index.ts';
+import { restore, SnapshotError } from '../../src/snapshots/index.ts';
 import { healthOf } from './health.ts';
 import { CONTINUE_FAILURE_HANDLER, CONTINUE_HANDLER, REPORT_NAME, type Report } from './report.ts';
 import { backupTool, required, serveTool } from './serve-tool.ts';
@@ -16,9 +15,6 @@ import { SNAPSHOT_PATH, type Tool } from './tool-contract.ts';
 
 /** A peer that has just joined hears within this time which peers are missing, and since when. */
 const NEWS_MS = 5_000;
-
-/** The disk of a restore has this much more space than its files need. */
-const SPARE_BYTES = 1e9;
 
 const NOBODY_ONLINE = 'no browser that keeps its data is online';
 
@@ -89,22 +85,11 @@ const tool: Tool = {
 
   async restore({ secret, ...others }) {
     const request = { ...others, ...secretOption(secret) };
-    const { lineage, snapshot } = await restore(snapshotBytes, request).catch((error: unknown) => {
+    const { lineage } = await restore(snapshotBytes, request).catch((error: unknown) => {
       if (!(error instanceof SnapshotError && error.code === 'same-network')) throw error;
       const text = `The snapshot is of this network. Restore it under another name or secret, or pass --replace to discard all writes since the backup.`;
       throw new SnapshotError(error.code, text);
     });
-    if (snapshot.fileCount === 0) return lineage;
-    // Without a signaling server the peer meets no other one. It does not leave, so that its store stays.
-    const ring = await Tabring.join({
-      network: request.network,
-      ...secretOption(secret),
-      role: 'always-on',
-      mayFound: false,
-    });
-    const files = await openFiles(ring, { space: 2 * snapshot.bytes + SPARE_BYTES });
-    await restoreFiles(files, snapshotBytes);
-    await files.close();
     return lineage;
   },
 };

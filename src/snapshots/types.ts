@@ -3,7 +3,7 @@ import type { Value } from '../core/kernel/value.ts';
 /** The bytes of a snapshot in order: a web stream, or a stream of Node. */
 export type SnapshotChunks = ReadableStream<Uint8Array> | AsyncIterable<Uint8Array>;
 
-/** A snapshot file. Some calls read it twice, so a stream is given as a function that opens it anew. */
+/** A snapshot file. Some calls read it several times, so a stream is given as a function that opens it anew. */
 export type SnapshotSource = Blob | Uint8Array | (() => SnapshotChunks | Promise<SnapshotChunks>);
 
 /** What the start of a snapshot says. */
@@ -39,7 +39,7 @@ export interface MissingFile {
 export interface SnapshotSummary extends SnapshotHeader {
   /** The number of stored values, including index entries and the records of services. */
   readonly itemCount: number;
-  /** The number of whole files. Files of up to 2 KiB are items, and do not count here. */
+  /** The number of whole files. Unguarded files of up to 2 KiB are items, and do not count here. */
   readonly fileCount: number;
   readonly missingFiles: readonly MissingFile[];
   /** Only in a snapshot of a continuation: the share of the slots, from 0 to 1, of which it had no copy. */

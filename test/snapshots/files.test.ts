@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import type { Tabring } from '../../src/index.ts';
 import { collection } from '../../src/services/collections/index.ts';
-import { openFiles, type Files } from '../../src/services/files/index.ts';
+import {
+  MemoryDisk,
+  MemoryVolume,
+  openFiles,
+  type Files,
+  type FilesError,
+} from '../../src/services/files/index.ts';
 import { backUp, restoreFiles, verifySnapshot } from '../../src/snapshots/index.ts';
 import { JOIN, World } from '../support/world.ts';
 import { bytesOf, entriesOf, restoredTab } from './world.ts';
@@ -43,8 +49,36 @@ describe('the files of a backup', () => {
       const bytes = await bytesOf(backUp(ring));
       for (const lost of [ring, keeper.ring]) sim.destroy(lost);
       const files = await openFiles(await sim.join(JOIN, await restoredTab(sim, bytes)));
+      assert.deepEqual(await bytesOf(files.read(ids[1]!)), content(2));
+
+      const other = await openFiles(await sim.join(JOIN));
+      assert.deepEqual(await bytesOf(other.read(ids[0]!)), content(1));
+    }));
+
+  it('can be left out of a restore, and be added later', () =>
+    run(async ({ world: { sim }, keeper, ids, ring }) => {
+      const bytes = await bytesOf(backUp(ring));
+      for (const lost of [ring, keeper.ring]) sim.destroy(lost);
+      const restored = await restoredTab(sim, bytes, { replace: true, files: false });
+      const files = await openFiles(await sim.join(JOIN, restored));
+      assert.equal(await files.has(ids[1]!), false);
+
       assert.deepEqual(await restoreFiles(files, bytes), { fileCount: 2, missingFiles: [] });
       assert.deepEqual(await bytesOf(files.read(ids[1]!)), content(2));
+    }));
+
+  it('leave the disk as it was if they do not fit', () =>
+    run(async ({ world: { sim }, keeper, ring }) => {
+      const bytes = await bytesOf(backUp(ring));
+      for (const lost of [ring, keeper.ring]) sim.destroy(lost);
+      const restored = await sim.join(JOIN, await restoredTab(sim, bytes));
+      const { environment } = restored;
+      const volume = new MemoryVolume({ environment, isDurable: true, capacityBytes: 1_000_000 });
+      const codes: unknown[] = [];
+      const onError = (error: unknown): void => void codes.push((error as FilesError).code);
+
+      await openFiles(restored, { disk: new MemoryDisk(volume), onError });
+      assert.deepEqual([codes, volume.files()], [['no-space'], []]);
     }));
 
   it('take no room on the disk, and do not make the browser a keeper', () =>

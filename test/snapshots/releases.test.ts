@@ -4,7 +4,6 @@ import { collection } from '../../src/services/collections/index.ts';
 import { openFiles } from '../../src/services/files/index.ts';
 import { objects, RingObject } from '../../src/services/objects/index.ts';
 import { queue } from '../../src/services/queues/index.ts';
-import { restoreFiles } from '../../src/snapshots/index.ts';
 import { JOIN, World } from '../support/world.ts';
 import { bytesOf, restoredTab } from './world.ts';
 
@@ -28,7 +27,6 @@ describe('a snapshot of an earlier release', () => {
       return world.sim.drive(async () => {
         const ring = await world.sim.join(JOIN, await restoredTab(world.sim, bytes));
         const files = await openFiles(ring);
-        assert.deepEqual(await restoreFiles(files, bytes), { fileCount: 1, missingFiles: [] });
         const bills = collection<{ id: number; payer: string; receipt?: { id: string } }>(
           ring,
           'bills',

@@ -93,8 +93,7 @@ describe('a restored network', () => {
       const { tab, lineage } = await restoredTab(sim, bytes);
       const ring = await sim.join({ ...JOIN, role: 'always-on' }, { tab });
       assert.deepEqual([ring.lineage.id, ring.lineage.isContinuation], [lineage, false]);
-      const restored = await restoreFiles(await openFiles(ring), bytes);
-      assert.deepEqual(restored, { fileCount: 2, missingFiles: [] });
+      await openFiles(ring);
       const now = await app(await world.join());
       assert.deepEqual(await now.rows.where({}).all(), rows);
       assert.deepEqual(await now.rows.where({ 'folded(name)': 'name 7' }).all(), [rows[7]]);
@@ -135,8 +134,8 @@ describe('a restored network', () => {
       sim.destroy(server);
       const { tab } = await restoredTab(sim, bytes);
       const now = await openFiles(await sim.join(JOIN, { tab }));
-      assert.deepEqual(await restoreFiles(now, bytes), wanted);
       assert.deepEqual([await now.has(here.id), await now.has(away.id)], [true, false]);
+      assert.deepEqual(await restoreFiles(now, bytes), wanted);
     }));
 
   for (const seed of seedsTo(10)) {

@@ -12,6 +12,7 @@ import { Keeping } from './keeping/keeping.ts';
 import type { Location, Transfer } from './keeping/port.ts';
 import { portOf } from './keeping/ring-port.ts';
 import type { KeepingTiming } from './keeping/timing.ts';
+import { restoredFiles } from './restored-files.ts';
 import type { Fetch } from './swarm/fetch.ts';
 import { namedHolders } from './swarm/search.ts';
 import { Swarm } from './swarm/swarm.ts';
@@ -103,6 +104,7 @@ export class SharedFiles {
     const disk = settings.disk ?? (await openDisk(ring, { ...settings, onError }));
     this.#disk = disk;
     onAbort(disk.signal, () => void this.close());
+    await this.#takeRestored(disk);
     signal.throwIfAborted();
     const swarm = new Swarm({ ring, disk, onError, access: this.#callbacks });
     onAbort(signal, () => swarm.close(signal.reason as FilesError));
@@ -127,6 +129,16 @@ export class SharedFiles {
     // The service worker has a handle of its own, so that its responses outlast the others.
     onAbort(signal, serveFiles(new TabFiles(parts, settings.copies, () => {})));
     return parts;
+  }
+
+  /** A disk in RAM is empty at each open, so it takes them every time. After a failure, the other files still work. */
+  async #takeRestored(disk: Disk): Promise<void> {
+    const { environment, storagePrefix, lineage } = this.#ring;
+    const key = storagePrefix ?? lineage.id;
+    const copy = restoredFiles.get(key);
+    if (disk.isDurable) restoredFiles.delete(key);
+
+    await copy?.(disk, environment).catch(this.#reportError);
   }
 
   async #release(): Promise<void> {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { sharedTime } from '../../../../src/kit/time/index.ts';
 import { openFiles } from '../../../../src/services/files/index.ts';
-import { backUp, restoreFiles } from '../../../../src/snapshots/index.ts';
+import { backUp } from '../../../../src/snapshots/index.ts';
 import { bytesOf as snapshotOf, restoredTab } from '../../../snapshots/world.ts';
 import { CONTINUING, FORKING, JOIN, untilWhole } from '../../../support/world.ts';
 import { pinFaults, usedBytes } from '../../collections/attachments/pin-faults.ts';
@@ -42,7 +42,6 @@ describe('attachments after a recovery', () => {
       club.sim.destroy(post.ring);
       const ring = await club.sim.join(JOIN, { tab: (await restoredTab(club.sim, snapshot)).tab });
       const restored = await club.serve(ring, ARCHIVE);
-      await restoreFiles(await openFiles(ring), snapshot);
       await restored.gateway.resume();
       const { shared } = openArchive(
         (await club.connect({ keys: ann.keys, via: [restored] })).client,

@@ -1,3 +1,4 @@
+import { openFiles } from '../../../../src/services/files/index.ts';
 import * as snapshots from '../../../../src/snapshots/index.ts';
 // oxlint-disable-next-line import/no-unassigned-import -- It joins.
 import './ring.ts';
@@ -6,6 +7,7 @@ import './ring.ts';
 declare global {
   interface Window {
     snapshots: typeof snapshots;
+    filesOfRing(): ReturnType<typeof openFiles>;
     /** The reasons of the ring's `lineagechange` events. */
     reasons: unknown[];
     isRetired?: boolean;
@@ -13,6 +15,7 @@ declare global {
 }
 
 window.snapshots = snapshots;
+window.filesOfRing = () => openFiles(window.ring!, { confirmClose: false });
 window.reasons = [];
 window.ring?.on('lineagechange', ({ reason }) => window.reasons.push(reason));
 window.ring?.on(

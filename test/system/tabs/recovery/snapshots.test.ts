@@ -121,6 +121,31 @@ describe('snapshots in real browsers', () => {
     },
   );
 
+  it('bring their files back, also if the page reloads before it joins', async () => {
+    const open = async (): Promise<Tab> => {
+      const tab = await browser.openTab(address(PAGE, { wait: '' }), context);
+      await tab.waitFor(() => 'snapshots' in window);
+      return tab;
+    };
+    const context = await browser.newContext();
+    const first = await open();
+    const id = await first.evaluate(async text => {
+      window.ring = await window.Tabring.join({ network: 'album' });
+      const added = await (await window.filesOfRing()).add(text.repeat(5));
+      const snapshot = await new Response(window.snapshots.backUp(window.ring)).blob();
+      await window.snapshots.restore(snapshot, { network: 'copy' });
+      return added.id;
+    }, LARGE);
+    await first.close();
+
+    const second = await open();
+    const text = await second.evaluate(async file => {
+      window.ring = await window.Tabring.join({ network: 'copy' });
+      return (await (await window.filesOfRing()).blob(file)).text();
+    }, id);
+    assert.ok(text === LARGE.repeat(5));
+  });
+
   it('are downloaded in the demo, and restored into a new network, without a server', async () => {
     const tab = await browser.openTab('/index.html?network=demo-test&signaling=');
     const { page } = tab;
