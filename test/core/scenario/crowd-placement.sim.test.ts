@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict';
-import { REPLICA_CONFIG } from '../../../src/core/replication/replica-contract.ts';
 import type { SimulatedJoinOptions } from '../../../src/simulation/index.ts';
 import { olderCores } from '../../support/older-core.ts';
 import { JOIN, NETWORK, type WorldOptions } from '../../support/world.ts';
 import { meet, type Meeting } from './meeting.ts';
-
-const { returnMs } = REPLICA_CONFIG;
 
 /** The replicas must be on separate browsers again within these times. */
 const AFTER_CRASH_MS = 3_000;
@@ -210,17 +207,12 @@ describe('a crowd that has outgrown compact placement', () => {
     return owners.toSorted((a, b) => sinceOf(b) - sinceOf(a)).map(nameOf);
   }
 
-  it('moves nothing for a reload, and refills the cells of an owner that has closed or crashed', () =>
+  it('refills the cells of an owner that has closed or crashed at once', () =>
     meet(
       async m => {
         const [first, second] = await spread(m);
-        const { epochs } = m;
-        await m.reload(first!);
-        await m.sim.sleep(15_000);
-        assert.deepEqual(m.epochs, epochs);
-
         m.sim.close(m.of(first!));
-        await m.until(() => isRepaired(m), returnMs + AFTER_CRASH_MS);
+        await m.until(() => isRepaired(m), AFTER_CRASH_MS);
 
         await m.sim.sleep(15_000);
         m.sim.crash(m.of(second!));
