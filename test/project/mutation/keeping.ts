@@ -65,8 +65,8 @@ export const keepingArea: Area = {
     },
     'src/services/files/keeping/record.ts': {
       'keeping-pieces-in-ring': {
-        source: `return size <= INLINE_BYTES;`,
-        replacement: `return size <= 256 * 1024;`,
+        source: `return size <= INLINE_BYTES && !isGuarded;`,
+        replacement: `return size <= 256 * 1024 && !isGuarded;`,
         why: "Pieces fill the ring's store.",
       },
     },
