@@ -1,7 +1,8 @@
 import { TabringError } from '../core/kernel/errors.ts';
+import { checkBuiltIns } from './built-ins.ts';
 import type { LocalLinksChoice } from './link/local-links.ts';
 
-/** Throws `unsupported` in a browser that lacks one of the newest platform features that tabring uses. */
+/** Throws `unsupported` in a browser that lacks one of the newest platform features that tabring uses, and in a page that has broken an old one. */
 export function checkBrowser(): void {
   const features: Readonly<Record<string, unknown>> = {
     'AbortSignal.any': typeof AbortSignal.any,
@@ -10,7 +11,7 @@ export function checkBrowser(): void {
     'Array.prototype.toSorted': typeof [].toSorted,
   };
   const missing = Object.keys(features).filter(name => features[name] !== 'function');
-  if (missing.length === 0) return;
+  if (missing.length === 0) return checkBuiltIns();
   throw new TabringError(
     'unsupported',
     `this browser is too old: it lacks ${missing.join(', ')}. ` +

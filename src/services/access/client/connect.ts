@@ -1,4 +1,5 @@
 import type { Environment, IceServersOption } from '../../../index.ts';
+import { checkBuiltIns } from '../../../kit/built-ins.ts';
 import { imported } from '../../../kit/errors.ts';
 import { RunningClock } from '../../../kit/running-clock.ts';
 import { testHook } from '../../../kit/test-hook.ts';
@@ -41,6 +42,7 @@ export async function connect(options: ConnectOptions): Promise<Client> {
 }
 
 async function open(options: ConnectOptions): Promise<Client> {
+  checkBuiltIns(AccessError);
   const { network, address, version } = checkTarget(options);
   const { signaling, iceServers, url, WebSocket } = options;
   if (signaling === undefined && url === undefined) {

@@ -1,7 +1,9 @@
+import { checkBuiltIns } from '../../../kit/built-ins.ts';
 import type { Environment } from '../../../index.ts';
 import { testHook } from '../../../kit/test-hook.ts';
 import { localNetworkCause, type ViewLine, type ViewPlace } from '../../../kit/views.ts';
 import { environmentOf } from '../../collections/remote/view-side.ts';
+import { ReadLinkError } from '../errors.ts';
 import { HttpLine } from '../http-line.ts';
 import type { Bytes } from '../read-secret.ts';
 import { watchPage } from './page-changes.ts';
@@ -35,6 +37,8 @@ export interface ReaderSite {
 
 /** A browser may refuse its cache, or lack room. A view works without a copy, so such failures are ignored. */
 export function pageSite(signaling: string): ReaderSite {
+  checkBuiltIns(ReadLinkError);
+
   // In a test, the members publish to the test's own server.
   const line = new HttpLine(testHook()?.signaling ?? signaling);
 
