@@ -51,13 +51,11 @@ describe('a call that only the types refuse', () => {
     expect(warnings).to.deep.equal([]);
   });
 
-  it('warns once of another second argument of orderBy', async () => {
+  it('refuses another second argument of orderBy', async () => {
     for (const options of ['id', true, { direction: 'desc' }]) {
-      const warnings = await warningsOf(undefined, rows =>
-        rows.where({}).orderBy('day', options as never),
-      );
-      expect(warnings).to.have.length(1);
-      expect(warnings[0]).to.include('{ reverse: true }');
+      await warningsOf(undefined, rows => {
+        expect(() => rows.where({}).orderBy('day', options as never)).to.throw('{ reverse: true }');
+      });
     }
   });
 

@@ -15,7 +15,7 @@ import {
 import { RowOrder } from '../model/queries/row-order.ts';
 import { behind, compareKeys } from '../model/sort-key.ts';
 import type { RowContext } from './backend.ts';
-import { checkQueryFields, warnOnce } from './field-warnings.ts';
+import { checkQueryFields } from './field-warnings.ts';
 import type { QueryOptions, WhereOptions } from './query-types.ts';
 
 /* The steps that all queries have in common, wherever their rows are. */
@@ -67,12 +67,11 @@ export function readOrder(
     return { order, isReversed: direction.startsWith('d') };
   }
   if (!isRecord(options) || Object.keys(options).some(name => name !== 'reverse')) {
-    warnOnce(
-      context,
-      `orderBy of ${context.name} ignores all options but reverse: write orderBy(['a', 'b'], { reverse: true })`,
+    throw invalid(
+      "the second argument of orderBy must be 'asc', 'desc' or { reverse }, as in orderBy(['a', 'b'], { reverse: true })",
     );
   }
-  return { order, isReversed: isRecord(options) && Boolean(options['reverse']) };
+  return { order, isReversed: Boolean(options['reverse']) };
 }
 
 export function readSize(size: number = PAGE_SIZE): number {
