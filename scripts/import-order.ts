@@ -42,6 +42,7 @@ const PUBLIC = new Set([
   'src/elements/shared/theme.ts',
   'src/elements/shared/window-of.ts',
   'src/elements/texts/access.ts',
+  'src/elements/texts/direction.ts',
   'src/elements/texts/history.ts',
   'src/elements/texts/logout.ts',
   'src/elements/texts/outbox.ts',

@@ -1,6 +1,7 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
+import { english } from '../elements/texts/direction.ts';
 import { controls, customElement, RingController, theme } from '../elements/index.ts';
 import { BaseElement } from '../elements/shared/base-element.ts';
 import { renderLogout } from '../elements/shared/render-logout.ts';
@@ -47,7 +48,7 @@ function submitted(event: SubmitEvent): string {
  */
 @customElement('ring-data')
 export class RingData extends BaseElement {
-  static override styles = [theme, controls, styles];
+  static override styles = [theme, english, controls, styles];
 
   /** The ring, for an element outside of a `<tab-ring>`. */
   @property({ attribute: false }) ring: Tabring | undefined;

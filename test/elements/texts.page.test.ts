@@ -1,5 +1,6 @@
 import { expect } from 'chai';
-import { RingStatusElement, setTexts, type Texts } from '../../src/elements/index.ts';
+import { RingLog, RingStatusElement, setTexts, type Texts } from '../../src/elements/index.ts';
+import { Translator } from '../../src/elements/texts/translator.ts';
 import { FakeRing } from './fake-ring.ts';
 import { all, frames, one, Playground, textOf, update } from './helpers.ts';
 
@@ -50,6 +51,29 @@ describe('the texts of the elements', () => {
     ]);
     page.box.dir = 'rtl';
     expect(statusOf(await show('ar'))).to.equal('\u2066Connected\u2069');
+  });
+
+  it('isolate their values wherever two directions meet', async () => {
+    const element = await show('de');
+    const words = new Translator(element, { 'problem.details': 'Failed: {message} ({code})' });
+    const textIn = async (direction: string, message: string): Promise<string> => {
+      page.box.style.direction = direction;
+      element.requestUpdate();
+      await update(element);
+      return words.text('problem.details', { message, code: '' });
+    };
+
+    expect(await textIn('ltr', '3 rows')).to.equal('Failed: 3 rows ()');
+    expect(await textIn('ltr', 'שלום')).to.equal('Failed: \u2068שלום\u2069 ()');
+    expect(await textIn('rtl', '3 rows')).to.equal('\u2066Failed: \u20683 rows\u2069 ()\u2069');
+    expect(words.time(0)).to.match(/^\u2068[\d., :]+\u2069$/);
+    expect(words.list(['1 a', '2 b'], 'long')).to.equal('\u20681 a\u2069 und \u20682 b\u2069');
+  });
+
+  it('run from left to right in an element that has only English ones', async () => {
+    page.box.dir = 'rtl';
+    const elements = [await page.show(new RingLog(), {}), await show('ar')];
+    expect(elements.map(each => getComputedStyle(each).direction)).to.deep.equal(['ltr', 'rtl']);
   });
 
   it('follow the nearest lang through shadow roots, and a table that arrives late', async () => {

@@ -1,6 +1,7 @@
 import { html, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { repeat } from 'lit/directives/repeat.js';
+import { english } from '../texts/direction.ts';
 import type { TraceData, TraceEntry } from '../../api/events.ts';
 import type { Tabring } from '../../api/tabring.ts';
 import { BaseElement } from '../shared/base-element.ts';
@@ -75,7 +76,7 @@ const FOLLOW_PX = 24;
  */
 @customElement('ring-log')
 export class RingLog extends BaseElement {
-  static override styles = [theme, controls, styles];
+  static override styles = [theme, english, controls, styles];
 
   /** Maximum number of lines; older ones are dropped. */
   @property({ type: Number, attribute: 'lines-max' }) linesMax: number | null = LINES_MAX;

@@ -1,5 +1,6 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
+import { english } from '../texts/direction.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import { PeerSelectEvent } from '../ring-view/peer-select-event.ts';
 import { SizeController } from '../ring-view/size-controller.ts';
@@ -60,7 +61,7 @@ const TELL_MS = 1_500;
  */
 @customElement('ring-overview')
 export class RingOverviewElement extends BaseElement {
-  static override styles = [theme, factStyles, stageStyles, styles];
+  static override styles = [theme, english, factStyles, stageStyles, styles];
 
   /** The source of the drawing; its snapshots must be overviews. */
   @property({ attribute: false }) source: RingSource | undefined;

@@ -2,6 +2,7 @@ import { html, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
 import { repeat } from 'lit/directives/repeat.js';
+import { english } from '../texts/direction.ts';
 import type { Tabring } from '../../api/tabring.ts';
 import type { TabringError } from '../../core/kernel/errors.ts';
 import { BaseElement } from '../shared/base-element.ts';
@@ -57,7 +58,7 @@ const KEYS_MAX = 12;
  */
 @customElement('ring-store')
 export class RingStore extends BaseElement {
-  static override styles = [theme, controls, styles];
+  static override styles = [theme, english, controls, styles];
 
   /** The keys of the list, most recently used first. */
   @property({ attribute: false }) keys: readonly string[] = [];

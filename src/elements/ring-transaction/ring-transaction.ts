@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
+import { english } from '../texts/direction.ts';
 import type { Tabring } from '../../api/tabring.ts';
 import { keyReplicas } from '../ring-view/key-replicas.styles.ts';
 import { colourOf } from '../ring-view/model.ts';
@@ -60,7 +61,7 @@ const LABEL_LENGTH = 7;
  */
 @customElement('ring-transaction')
 export class RingTransaction extends BaseElement {
-  static override styles = [theme, controls, stageStyles, keyReplicas, styles];
+  static override styles = [theme, english, controls, stageStyles, keyReplicas, styles];
 
   /** How long each phase is shown, in milliseconds. */
   @property({ type: Number, attribute: 'phase-ms' }) phaseMs = 900;

@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
+import { english } from '../texts/direction.ts';
 import type { ReplicaSnapshot, RingSnapshot } from '../../api/monitoring/snapshot.ts';
 import type { Tabring } from '../../api/tabring.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
@@ -82,7 +83,7 @@ const NAME_LENGTH = 5;
  */
 @customElement('ring-view')
 export class RingView extends BaseElement {
-  static override styles = [theme, factStyles, stageStyles, drawing, keyReplicas, styles];
+  static override styles = [theme, english, factStyles, stageStyles, drawing, keyReplicas, styles];
 
   /** The key whose replicas are marked; empty for none. */
   @property() key = '';

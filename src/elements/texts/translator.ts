@@ -1,4 +1,5 @@
 import type { ReactiveController, ReactiveElement, TemplateResult } from 'lit';
+import { hasRightToLeft, isolate, ISOLATE_END, ISOLATE_START } from './direction.ts';
 import { canonicalTag, registry, type ElementText, type Texts } from './tables.ts';
 
 /** The values of placeholders. The number `count` also chooses the plural form. */
@@ -13,6 +14,7 @@ export class Translator<Key extends keyof Texts> implements ReactiveController {
   #observer: MutationObserver | undefined;
   /** Undefined if the page names no valid language. Times and numbers then have the browser's format. */
   #lang: string | undefined;
+  #isRightToLeft = false;
 
   constructor(host: ReactiveElement, english: Readonly<Record<Key, ElementText>>) {
     this.#host = host;
@@ -24,10 +26,15 @@ export class Translator<Key extends keyof Texts> implements ReactiveController {
     registry().listeners.add(this.#update);
     this.#observer = new MutationObserver(this.#update);
     for (const element of hostsAround(this.#host)) {
-      this.#observer.observe(element.getRootNode(), { attributeFilter: ['lang'], subtree: true });
+      this.#observer.observe(element.getRootNode(), {
+        attributeFilter: ['lang', 'dir'],
+        subtree: true,
+      });
     }
-    // It may have moved into a part of the page with another language.
-    if (this.#host.hasUpdated && langOf(this.#host) !== this.#lang) this.#update();
+    // It may have moved into a part of the page with another language or direction.
+    const host = this.#host;
+    if (!host.hasUpdated) return;
+    if (langOf(host) !== this.#lang || isRightToLeft(host) !== this.#isRightToLeft) this.#update();
   }
 
   hostDisconnected(): void {
@@ -37,13 +44,14 @@ export class Translator<Key extends keyof Texts> implements ReactiveController {
 
   hostUpdate(): void {
     this.#lang = langOf(this.#host);
+    this.#isRightToLeft = isRightToLeft(this.#host);
   }
 
   text(key: Key, values: Values = {}): string {
     return this.parts(key, values).join('');
   }
 
-  /** A text whose values may be templates. Lit renders the strings between them as text, never as markup. */
+  /** A text whose values may be templates. Lit renders the strings between them as text, never as markup. Each value is isolated where directions meet. */
   parts<Value extends string | TemplateResult>(
     key: Key,
     values: Values<Value>,
@@ -51,22 +59,30 @@ export class Translator<Key extends keyof Texts> implements ReactiveController {
     const [lang, text] = this.#find(key);
     const form = formOf(text, lang, values['count']);
     // A right-to-left page would reorder the words and stops of a text that its table lacks.
-    const isForeign = lang === 'en' && isRightToLeft(this.#host);
+    const isForeign = lang === 'en' && this.#isRightToLeft;
+    const isInRightToLeft = this.#isRightToLeft || hasRightToLeft(form);
+
     // The names of the placeholders are at the odd places.
-    return (isForeign ? `\u2066${form}\u2069` : form).split(PLACEHOLDER).map((part, index) => {
-      if (index % 2 === 0) return part;
+    const parts = (isForeign ? `\u2066${form}\u2069` : form).split(PLACEHOLDER);
+    return parts.flatMap((part, index): (string | Value)[] => {
+      if (index % 2 === 0) return [part];
+
       const value = Object.hasOwn(values, part) ? values[part] : undefined;
-      return typeof value === 'number' ? value.toLocaleString(this.#lang) : (value ?? `{${part}}`);
+      if (value === undefined) return [`{${part}}`];
+      if (typeof value === 'number') return [value.toLocaleString(this.#lang)];
+      if (typeof value === 'string') return [isolate(value, isInRightToLeft)];
+      return isInRightToLeft ? [ISOLATE_START, value, ISOLATE_END] : [value];
     });
   }
 
   time(atMs: number, options: Intl.DateTimeFormatOptions = {}): string {
     const format = { dateStyle: 'medium', timeStyle: 'short', ...options } as const;
-    return new Date(atMs).toLocaleString(this.#lang, format);
+    return isolate(new Date(atMs).toLocaleString(this.#lang, format), this.#isRightToLeft);
   }
 
   list(items: readonly string[], style: Intl.ListFormatStyle = 'narrow'): string {
-    return new Intl.ListFormat(this.#lang, { style }).format(items);
+    const isolated = items.map(item => isolate(item, this.#isRightToLeft));
+    return new Intl.ListFormat(this.#lang, { style }).format(isolated);
   }
 
   /** Returns `key`, unless the page has translated only the more general `former`, which is better than English. */
@@ -112,9 +128,9 @@ function langOf(host: Element): string | undefined {
   return undefined;
 }
 
+/** A page may set the direction by `dir` or by CSS. */
 function isRightToLeft(host: Element): boolean {
-  const nearest = [...hostsAround(host)].map(element => element.closest('[dir]')).find(Boolean);
-  return nearest?.getAttribute('dir') === 'rtl';
+  return host.ownerDocument.defaultView?.getComputedStyle(host).direction === 'rtl';
 }
 
 /** The element, and the hosts of the shadow roots that contain it. */

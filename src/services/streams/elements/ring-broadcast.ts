@@ -1,5 +1,6 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
+import { english } from '../../../elements/texts/direction.ts';
 import { controls, customElement, theme } from '../../../elements/index.ts';
 import type { Tabring } from '../../../index.ts';
 import { publish, type Broadcast, type BroadcastSettings } from '../index.ts';
@@ -37,7 +38,7 @@ const HEIGHTS: Readonly<Record<MediaSourceName, number>> = { camera: 360, screen
  */
 @customElement('ring-broadcast')
 export class RingBroadcast extends StreamElement {
-  static override styles = [theme, controls, errorStyles, playerStyles];
+  static override styles = [theme, english, controls, errorStyles, playerStyles];
 
   /** The buttons to offer, separated by spaces: `camera`, `screen` and `test`. */
   @property() sources = 'camera screen';

@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
+import { english } from '../../../elements/texts/direction.ts';
 import { customElement, peerColour, peerName, theme } from '../../../elements/index.ts';
 import { followText } from '../../../elements/shared/follow-text.ts';
 import type { Tabring } from '../../../index.ts';
@@ -19,7 +20,7 @@ import { countViewers, LEVEL_WORDS, renderError, withoutRing } from './words.ts'
  */
 @customElement('ring-stream-tree')
 export class RingStreamTree extends StreamElement {
-  static override styles = [theme, errorStyles, treeStyles];
+  static override styles = [theme, english, errorStyles, treeStyles];
 
   /** The most nodes to draw. Further viewers are counted at their nearest drawn ancestor. */
   @property({ type: Number, attribute: 'nodes-max' }) nodesMax = 100;

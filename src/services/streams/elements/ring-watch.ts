@@ -1,5 +1,6 @@
 import { html, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
+import { english } from '../../../elements/texts/direction.ts';
 import { controls, customElement, theme } from '../../../elements/index.ts';
 import type { Tabring } from '../../../index.ts';
 import type { ViewerState } from '../index.ts';
@@ -38,7 +39,7 @@ const STATE_WORDS: Readonly<Record<ViewerState, string>> = {
  */
 @customElement('ring-watch')
 export class RingWatch extends StreamElement {
-  static override styles = [theme, controls, errorStyles, playerStyles];
+  static override styles = [theme, english, controls, errorStyles, playerStyles];
 
   /** The least size of the playout buffer in ms. Default 150. */
   @property({ type: Number, attribute: 'latency-ms' }) latencyMs: number | undefined;

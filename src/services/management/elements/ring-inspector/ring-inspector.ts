@@ -1,5 +1,6 @@
 import { css, html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
+import { english } from '../../../../elements/texts/direction.ts';
 import {
   controls,
   customElement,
@@ -68,7 +69,7 @@ const styles = css`
  */
 @customElement('ring-inspector')
 export class RingInspector extends BaseElement {
-  static override styles = [theme, controls, sharedStyles, styles];
+  static override styles = [theme, english, controls, sharedStyles, styles];
 
   /** The ring, for an element outside of a `<tab-ring>`. */
   @property({ attribute: false }) ring: Tabring | undefined;

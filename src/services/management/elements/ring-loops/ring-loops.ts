@@ -1,6 +1,7 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { repeat } from 'lit/directives/repeat.js';
+import { english } from '../../../../elements/texts/direction.ts';
 import {
   controls,
   customElement,
@@ -36,7 +37,7 @@ const REDRAW_MS = 500;
  */
 @customElement('ring-loops')
 export class RingLoops extends BaseElement {
-  static override styles = [theme, controls, sharedStyles, styles];
+  static override styles = [theme, english, controls, sharedStyles, styles];
 
   /** The ring, for an element outside of a `<tab-ring>`. */
   @property({ attribute: false }) ring: Tabring | undefined;
