@@ -17,6 +17,8 @@ const ENTRY = v.variant('type', [
     ...TIMES,
     id: v.string(),
     headers: v.record(v.string(), v.string()),
+    /** See `audienceOf`. Stored: missing up to 0.9.0. */
+    audience: v.exactOptional(v.string()),
     /** The most recent first. */
     holders: v.array(v.string()),
   }),
@@ -30,6 +32,11 @@ const BUCKET = v.array(v.tuple([v.string(), ENTRY]));
 
 export type Entry = v.InferOutput<typeof ENTRY>;
 export type Stored = Extract<Entry, { type: 'stored' }>;
+
+/** The first 128 bits of a text's hash. */
+export function digestOf(text: string): string {
+  return bytesToHex(sha256(utf8ToBytes(text))).slice(0, 32);
+}
 
 /** A value that is no bucket counts as empty, and the next write replaces it. */
 function bucketOf(value: unknown): Map<string, Entry> {
@@ -48,7 +55,7 @@ export class Slot {
   constructor(ring: Tabring, url: string, accept: string | null) {
     this.#ring = ring;
     const name = accept === null ? url : `${url}\n${accept}`;
-    this.#hash = bytesToHex(sha256(utf8ToBytes(name))).slice(0, 32);
+    this.#hash = digestOf(name);
     this.#key = `cache/${this.#hash.slice(0, BUCKET_DIGITS)}`;
   }
 

@@ -1,4 +1,5 @@
 import CachePolicy from 'http-cache-semantics';
+import { digestOf } from './directory.ts';
 
 export const BODY_BYTES_MAX = 64 * 2 ** 20;
 
@@ -24,6 +25,9 @@ const ACTIVE_TYPE = /script|css|html|xml|wasm|pdf|^\s*$/i;
 /** A clock that is ahead by more than this does not make its entries last longer. */
 const SKEW_MS = 5_000;
 
+/** The audience of a response that is known to be the same for all browsers. */
+const EVERYBODY = '*';
+
 /** When a response was made and when it becomes stale, in milliseconds since the epoch. */
 export interface Freshness {
   readonly bornAt: number;
@@ -37,6 +41,8 @@ export function freshnessOf(response: Response, requestedAt: number): Freshness 
   if (status !== 200 || redirected) return null;
   if (!vary.every(name => HARMLESS_VARY.has(name.trim()))) return null;
   if (Number(headers.get('content-length')) > BODY_BYTES_MAX) return null;
+  // CORS hides both headers unless the origin exposes them. The response could then be of any age.
+  if (response.type === 'cors' && !headers.has('date') && !headers.has('age')) return null;
   const sentAt = Date.parse(headers.get('date') ?? '');
   const policy = new CachePolicy(
     { headers: {} },
@@ -55,6 +61,28 @@ export function freshnessOf(response: Response, requestedAt: number): Freshness 
   const expiresAt = bornAt + policy.maxAge() * 1000;
   const isFinite = Number.isFinite(expiresAt);
   return policy.storable() && isFinite && expiresAt > requestedAt ? { bornAt, expiresAt } : null;
+}
+
+/**
+ * The browsers that may use a response. Under CORS, a hidden `Vary` looks like a missing one, unless the list of exposed
+ * headers is visible too. Such a response is only for browsers that would send the same headers as this one.
+ */
+export function audienceOf({ type, headers }: Response): string {
+  const exposed = (headers.get('access-control-expose-headers') ?? '').toLowerCase().split(',');
+  const isExposed = exposed.some(name => ['*', 'vary'].includes(name.trim()));
+  const isVaryKnown = type !== 'cors' || headers.has('vary') || isExposed;
+  return isVaryKnown ? EVERYBODY : ownAudience();
+}
+
+/** Whether this browser may use an entry. An entry without an audience was never judged. */
+export function isInAudience(audience: string | undefined): boolean {
+  return audience === EVERYBODY || audience === ownAudience();
+}
+
+/** Stands for the headers that differ among browsers: `Accept-Language`, and `User-Agent` with its hints. */
+function ownAudience(): string {
+  const { languages, userAgent } = globalThis.navigator ?? {};
+  return digestOf(JSON.stringify([languages, userAgent]));
 }
 
 export function isFresh({ bornAt, expiresAt }: Freshness, now: number): boolean {

@@ -8,7 +8,15 @@ import { sleep, unlessAborted, withSignals } from '../../kit/waiting.ts';
 import { Slot, type Entry, type Stored } from './directory.ts';
 import { matchesIntegrity } from './integrity.ts';
 import { Patience } from './patience.ts';
-import { BODY_BYTES_MAX, freshnessOf, isActive, isFresh, sharedHeaders } from './responses.ts';
+import {
+  audienceOf,
+  BODY_BYTES_MAX,
+  freshnessOf,
+  isActive,
+  isFresh,
+  isInAudience,
+  sharedHeaders,
+} from './responses.ts';
 
 const HOLDERS_MAX = 8;
 
@@ -126,6 +134,7 @@ export class SharedCache {
   async #read(slot: Slot, entry: Entry | undefined, wanted: Wanted): Promise<Response | null> {
     const { integrity, signal } = wanted;
     if (entry?.type !== 'stored' || !this.#isFresh(entry)) return null;
+    if (!isInAudience(entry.audience)) return null;
     if (integrity === '' && isActive(entry.headers)) return null;
     const files = this.#files;
     const isOwn = await files.has(entry.id);
@@ -190,7 +199,15 @@ export class SharedCache {
       }
       const holders = former?.type === 'stored' && former.id === added.id ? former.holders : [];
       const headers = sharedHeaders(response.headers);
-      return this.#withSelf({ type: 'stored', ...freshness, id: added.id, headers, holders });
+      const audience = audienceOf(response);
+      return this.#withSelf({
+        type: 'stored',
+        ...freshness,
+        id: added.id,
+        headers,
+        audience,
+        holders,
+      });
     });
   }
 

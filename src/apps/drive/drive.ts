@@ -16,11 +16,22 @@ import { edit, type Edit } from './edit.ts';
 import { checks, DriveError, pathError } from './errors.ts';
 import { parseEntryPath, parsePath } from './names.ts';
 import { observeFolder } from './observe.ts';
-import { isFolder, isTime, placed, ROOT, toEntry, toTrashEntry, TRASH, type Row } from './rows.ts';
+import {
+  isFolder,
+  isRow,
+  isTime,
+  placed,
+  ROOT,
+  toEntry,
+  toTrashEntry,
+  TRASH,
+  type Row,
+} from './rows.ts';
 import { emptyTrash, trashed } from './trash.ts';
 import { Tree } from './tree.ts';
 import type {
   DriveOptions,
+  EmptyTrashOptions,
   Entry,
   FileEntry,
   Folder,
@@ -38,6 +49,9 @@ type Running = { readonly closing: AbortController; readonly upkeep: Upkeep };
 
 /** The name is a part of a collection's name, which has 64 bytes. */
 const NAME_BYTES_MAX = 48;
+
+/** The most rows that an observed query can have. */
+const OBSERVED_TRASH_MAX = 10_000;
 
 /** Opens the drive of this name. It need not be created first. */
 export function drive(files: Files, name: string, options: DriveOptions = {}): Drive {
@@ -93,9 +107,7 @@ export class Drive extends Resource {
     checks.integer('size', size, [1, 1_000]);
     const reporter = reporterOf(this.files.ring.environment, onError);
     const listener = guarded(reporter, checks.type('observer', observer, 'function'));
-    const stop = observeFolder(this.#tree, parsePath(path), listener, options);
-    const cancel = onAbort(this.#run().closing.signal, stop);
-    return () => [cancel, stop].forEach(end => end());
+    return this.#untilClosed(observeFolder(this.#tree, parsePath(path), listener, options));
   }
 
   /** All entries below a folder, each folder before its contents. It is not a snapshot. */
@@ -254,7 +266,23 @@ export class Drive extends Resource {
   /** The removed entries, the latest first. */
   async trash(options: StoreCallOptions = {}): Promise<TrashEntry[]> {
     const rows = await this.#tree.children(TRASH, this.#begin(options));
-    return rows.map(toTrashEntry).sort((a, b) => b.removedAt - a.removedAt);
+    return listTrash(rows);
+  }
+
+  /** Calls back with up to 10,000 removed entries, the latest first, and again when they change. Returns an unsubscribe function. */
+  observeTrash(
+    observer: (entries: readonly TrashEntry[]) => void,
+    options: Pick<ObserveFolderOptions, 'onError'> = {},
+  ): () => void {
+    const { onError = this.#onError } = options;
+    const reporter = reporterOf(this.files.ring.environment, onError);
+    const listener = guarded(reporter, checks.type('observer', observer, 'function'));
+
+    const stop = this.#tree.under(TRASH).observe(rows => listener(listTrash(rows.filter(isRow))), {
+      size: OBSERVED_TRASH_MAX,
+      ...(onError && { onError }),
+    });
+    return this.#untilClosed(stop);
   }
 
   /** Moves an entry of the trash back to its folder, or to the folder `to`. If its name is taken, it gets a number. */
@@ -280,12 +308,14 @@ export class Drive extends Resource {
   }
 
   /** Deletes the entries of the trash for good, and returns their number. Contents without another pin are freed at once. */
-  async emptyTrash(options: StoreCallOptions = {}): Promise<number> {
+  async emptyTrash(options: EmptyTrashOptions = {}): Promise<number> {
     reportOutsideWrite('drive.emptyTrash');
     return trackWrite(this.files, async () => {
-      const call = this.#begin(options);
+      const { only, ...call } = this.#begin(options);
+      const isSelected = selectionOf(only);
+
       await this.#run().upkeep.beforeWrite(call);
-      return emptyTrash(this.#tree, () => true, call);
+      return emptyTrash(this.#tree, isSelected, call);
     });
   }
 
@@ -307,6 +337,12 @@ export class Drive extends Resource {
     return this.#running;
   }
 
+  /** Makes `close` stop an observer. Returns its unsubscribe function. */
+  #untilClosed(stop: () => void): () => void {
+    const cancel = onAbort(this.#run().closing.signal, stop);
+    return () => [cancel, stop].forEach(end => end());
+  }
+
   /** The steps that take the result share one deadline. */
   #begin<Options extends WaitOptions>(options: Options): Options {
     this.#run();
@@ -318,4 +354,19 @@ export class Drive extends Resource {
     await this.#run().upkeep.beforeWrite(call);
     return edit(this.#tree, work, call);
   }
+}
+
+function listTrash(rows: readonly Row[]): TrashEntry[] {
+  return rows.map(toTrashEntry).sort((a, b) => b.removedAt - a.removedAt);
+}
+
+/** Tells the rows of the trash that the option `only` names. Throws `invalid-argument`. */
+function selectionOf(only: EmptyTrashOptions['only']): (row: Row) => boolean {
+  if (only === undefined) return () => true;
+  if (!Array.isArray(only) || !only.every(entry => typeof entry?.removedAt === 'number')) {
+    throw checks.refusal('only', 'an array of entries of the trash', only);
+  }
+
+  const removedAt = new Map<string, number>(only.map(entry => [entry.id, entry.removedAt]));
+  return row => removedAt.get(row.id) === toTrashEntry(row).removedAt;
 }

@@ -3,6 +3,7 @@ export { drive, type Drive } from './drive.ts';
 export { DriveError, type DriveErrorCode } from './errors.ts';
 export type {
   DriveOptions,
+  EmptyTrashOptions,
   Entry,
   FileEntry,
   Folder,

@@ -71,6 +71,12 @@ export interface WriteOptions extends StoreCallOptions {
   readonly onProgress?: (bytes: number) => void;
 }
 
+/** Options of `Drive.emptyTrash`. */
+export interface EmptyTrashOptions extends StoreCallOptions {
+  /** Deletes only these entries, such as those that a user has seen. One that was restored and removed again stays. */
+  readonly only?: readonly Pick<TrashEntry, 'id' | 'removedAt'>[];
+}
+
 /** Options of `Drive.observe`. */
 export interface ObserveFolderOptions {
   /** The maximum number of entries, 1 to 1,000. Default 1,000. */

@@ -5,6 +5,7 @@ import { CacheError, webCache, type CachedFetch } from '../../../src/apps/cache/
 import { matchesIntegrity } from '../../../src/apps/cache/integrity.ts';
 import { freshnessOf } from '../../../src/apps/cache/responses.ts';
 import { simulateFiles, type FilesWorld } from '../../services/files/world.ts';
+import { restoredStubs } from '../../support/stubs.ts';
 
 const PREFIX = 'https://origin.invalid/public/';
 const PUBLIC = { 'content-type': 'text/plain', 'cache-control': 'max-age=60' };
@@ -44,6 +45,8 @@ async function text(
 }
 
 describe('the web cache (simulated)', () => {
+  const stubs = restoredStubs();
+
   it('asks the origin once for a crowd', () =>
     simulateFiles(4, async world => {
       const { caches, asked } = cachesOf(world);
@@ -139,6 +142,31 @@ describe('the web cache (simulated)', () => {
         expect(asked.splice(0)).to.deep.equal([null, 'application/json', 'text/csv']);
       }
     }));
+
+  for (const [name, visible, sharing] of [
+    ['nothing', {}, ['1', '2', '3']],
+    ['`Vary`, but no age', { vary: 'Origin' }, ['1', '2', '3']],
+    ['its age, and perhaps not `Vary`', { age: '0' }, ['1', '1', '2']],
+    ['its age and `Vary`', { age: '0', vary: 'Origin' }, ['1', '1', '1']],
+    ['all headers', { age: '0', 'access-control-expose-headers': '*' }, ['1', '1', '1']],
+  ] as const) {
+    it(`shares what it can judge if another origin exposes ${name}`, () =>
+      simulateFiles(3, async world => {
+        let count = 0;
+        const origin: typeof fetch = async () => {
+          const response = new Response(`${++count}`, { headers: { ...PUBLIC, ...visible } });
+          return Object.defineProperty(response, 'type', { value: 'cors' });
+        };
+
+        const bodies: string[] = [];
+        for (const [at, language] of ['de', 'de', 'en'].entries()) {
+          stubs.replace(Navigator.prototype, 'languages', [language]);
+          const cache = webCache(world.files[at]!, { prefixes: [PREFIX], fetch: origin });
+          bodies.push(await text(world, cache));
+        }
+        expect(bodies).to.deep.equal(sharing);
+      }));
+  }
 
   it('takes a script from a peer only if it has the expected hash', () =>
     simulateFiles(2, async world => {

@@ -9,7 +9,12 @@ describeService('a drive', {
   open: async ({ ring }) => drive(await openFiles(ring), 'team'),
   reopens: 'in release 849a641, `close` only stops the background work',
   hook: 'useDrive',
-  write: team => team.write('a', `${++count}`),
+  // It changes the trash too, for the observers of that.
+  write: team =>
+    Promise.all([
+      team.write('a', `${++count}`),
+      team.mkdir(`old ${count}`).then(({ path }) => team.remove(path)),
+    ]),
   read: team => team.list(),
   calls: team => ({
     stat: wait => team.stat('a', wait),
@@ -29,7 +34,10 @@ describeService('a drive', {
     emptyTrash: wait => team.emptyTrash(wait),
   }),
   immediate: [],
-  listeners: team => ({ observe: listener => team.observe('', listener) }),
+  listeners: team => ({
+    observe: listener => team.observe('', listener),
+    observeTrash: listener => team.observeTrash(listener),
+  }),
   failInBackground: async ({ ring }, options) =>
     drive(await openFiles(ring), 'team', options).observe('', () => JSON.parse('{')),
   misuse: team => team.stat(7 as never),

@@ -116,6 +116,26 @@ describe('a drive', () => {
       expect(await rowsOf(team)).to.have.length(1);
     }));
 
+  it('deletes only the entries of the trash that it is given, as they were listed', () =>
+    withDrives(2, async ([ann, bob], { simulation }) => {
+      let shown: string[] = [];
+      ann.observeTrash(entries => (shown = entries.map(({ path }) => path)));
+      for (const name of ['seen', 'again', 'later']) await ann.write(name, name);
+      await ann.remove('seen');
+      const { id } = await ann.remove('again');
+      const listed = await ann.trash();
+
+      await bob.undelete(id);
+      await bob.write('again', 'new work');
+      await bob.remove('again');
+      await bob.remove('later');
+      expect(await ann.emptyTrash({ only: listed })).to.equal(1);
+      expect(await codeOf(ann.emptyTrash({ only: [id] as never }))).to.equal('invalid-argument');
+
+      await simulation.sleep(2_000);
+      expect(shown).to.deep.equal(['later', 'again']);
+    }));
+
   it('restores from the trash beside a newer entry, and empties it after 30 days', () =>
     withDrives(2, async ([team], { simulation, rings }) => {
       await team.write('a/n.txt', 'old');

@@ -68,4 +68,20 @@ describe('<ring-drive> with a folder of several pages', () => {
     await team.remove('a');
     await untilEqual(() => names().join(), expected.join());
   });
+
+  it('follows the trash, and deletes for good only what it has asked about', async () => {
+    await team.emptyTrash();
+    await team.mkdir('mine');
+    await team.remove('mine');
+    button('Trash')!.click();
+    await untilEqual(() => names().join(), 'mine');
+    button('Empty trash')!.click();
+
+    await team.mkdir('theirs');
+    await team.remove('theirs');
+    await untilEqual(() => names().join(), 'theirs,mine');
+    button('Delete 1 item for good')!.click();
+    await untilEqual(() => all('[role=status]')[0]!.textContent, 'Deleted 1 item for good.');
+    await untilEqual(() => names().join(), 'theirs');
+  });
 });

@@ -7,7 +7,7 @@ import { zip } from '../zip.ts';
 import type { Job, Notice } from './activity.ts';
 import { saveStream } from './download.ts';
 import type { PickedItem } from './picked.ts';
-import { describeError } from './words.ts';
+import { describeError, quoted } from './words.ts';
 
 /** An extra button of `<ring-drive>`, for folders. */
 export interface FolderAction {
@@ -36,12 +36,13 @@ export async function upload(
         (done / sizes.length + (total === 0 ? 1 : bytes / total)) / 2,
       ),
   });
-  const both = renamed.length === 1 ? `“${renamed[0]?.name}”` : counted(renamed.length, 'file');
+  const both =
+    renamed.length === 1 ? quoted(renamed[0]?.name ?? '') : counted(renamed.length, 'file');
   const kept = renamed.length > 0 ? ` A name was taken, so both are kept: see ${both}.` : '';
   return {
     text: `Added ${counted(fileCount, 'file')}.${kept}`,
     problems: [...unlisted, ...failures].map(
-      each => `“${each.path}” was not added. ${describeError(each.error)}`,
+      each => `${quoted(each.path)} was not added. ${describeError(each.error)}`,
     ),
   };
 }
@@ -53,19 +54,19 @@ export async function download(drive: Drive, entry: Entry, job: Job): Promise<No
   const name = isFile ? entry.name : `${entry.name || drive.name}.zip`;
   const onProgress = (bytes: number): void =>
     job.report(
-      `Fetching “${name}”: ${formatSize(bytes)}`,
+      `Fetching ${quoted(name)}: ${formatSize(bytes)}`,
       isFile ? bytes / entry.size || 0 : undefined,
     );
   onProgress(0);
   const problems: string[] = [];
   const onFailure = ({ path, error }: ItemFailure): void =>
-    void problems.push(`“${path}” is missing. ${describeError(error)}`);
+    void problems.push(`${quoted(path)} is missing. ${describeError(error)}`);
   const stream = isFile
     ? drive.files.read(entry.file, { signal })
     : zip(drive.readAll(entry.path, { signal }), { onFailure });
   await saveStream(stream, name, { signal, onProgress });
   const rest = problems.length > 0 ? `, without ${counted(problems.length, 'file')}` : '';
-  return { text: `Downloaded “${name}”${rest}.`, problems };
+  return { text: `Downloaded ${quoted(name)}${rest}.`, problems };
 }
 
 /** Lets the browser download a file from the service worker, so that it need not fit into memory. */
@@ -73,19 +74,19 @@ export async function downloadByLink(drive: Drive, entry: FileEntry, job: Job): 
   const { file, name } = entry;
   // Without the worker, the link would open the web server's page for an unknown path.
   if (!navigator.serviceWorker?.controller) return download(drive, entry, job);
-  job.report(`Looking for “${name}”`);
+  job.report(`Looking for ${quoted(name)}`);
   // A link cannot report why it fails.
   await drive.files.blob(file, { to: 1, signal: job.signal });
   const href = drive.files.url(file, { download: name });
   const link = document.body.appendChild(Object.assign(document.createElement('a'), { href }));
   link.click();
   link.remove();
-  return { text: `The download of “${name}” has started.` };
+  return { text: `The download of ${quoted(name)} has started.` };
 }
 
 export async function remove(drive: Drive, { path, name }: Entry): Promise<Notice> {
   const { id } = await drive.remove(path);
-  return { text: `Moved “${name}” to the trash.`, undo: () => undelete(drive, id) };
+  return { text: `Moved ${quoted(name)} to the trash.`, undo: () => undelete(drive, id) };
 }
 
 /** Moves several entries to the trash, or into `folder`. It continues after an entry that fails, and names it. */
@@ -95,15 +96,15 @@ export async function moveAll(
   job: Job,
   folder?: string,
 ): Promise<Notice> {
-  const target = folder === undefined ? 'the trash' : `“${folder || drive.name}”`;
+  const target = folder === undefined ? 'the trash' : quoted(folder || drive.name);
   const moved: { readonly name: string; readonly notice: Notice }[] = [];
   const problems: string[] = [];
   const describe = (name: string, error: unknown): string =>
-    `“${name}” was not moved. ${describeError(error)}`;
+    `${quoted(name)} was not moved. ${describeError(error)}`;
   for (const entry of entries) {
     if (job.signal.aborted) break;
     const { name } = entry;
-    job.report(`Moving “${name}” to ${target}`, moved.length / entries.length);
+    job.report(`Moving ${quoted(name)} to ${target}`, moved.length / entries.length);
     await (folder === undefined ? remove(drive, entry) : moveInto(drive, entry, folder)).then(
       notice => moved.push({ name, notice }),
       (error: unknown) => problems.push(describe(name, error)),
@@ -123,7 +124,7 @@ export async function moveAll(
 }
 
 export async function undelete(drive: Drive, id: string): Promise<Notice> {
-  return { text: `Restored “${(await drive.undelete(id)).path}”.` };
+  return { text: `Restored ${quoted((await drive.undelete(id)).path)}.` };
 }
 
 export async function moveInto(
@@ -133,7 +134,9 @@ export async function moveInto(
 ): Promise<Notice> {
   const moved = await drive.move(path, joinPath(folder, name));
   return {
-    text: `Moved “${name}” to “${folder || drive.name}”.`,
-    undo: async () => ({ text: `Moved “${(await drive.move(moved.path, path)).name}” back.` }),
+    text: `Moved ${quoted(name)} to ${quoted(folder || drive.name)}.`,
+    undo: async () => ({
+      text: `Moved ${quoted((await drive.move(moved.path, path)).name)} back.`,
+    }),
   };
 }

@@ -14,7 +14,7 @@ import { FolderController } from './folder-controller.ts';
 import './preview.ts';
 import { icon, renderCrumbs } from './render-parts.ts';
 import { dialogStyles, sharedStyles } from './styles.ts';
-import { describeError, formatTime } from './words.ts';
+import { describeError, formatTime, quoted } from './words.ts';
 
 /** What a dialog needs of the `<ring-drive>` that shows it. */
 export interface DialogContext {
@@ -130,7 +130,7 @@ export class EntryDialog extends BaseElement {
     const restore = ({ version }: Version): Promise<void> =>
       this.#attempt(async () => {
         await this.context.drive.restore(entry.path, version);
-        return { text: `Restored an earlier version of “${entry.name}”.` };
+        return { text: `Restored an earlier version of ${quoted(entry.name)}.` };
       });
     return html`<h3>Earlier versions</h3>
       <ul>
@@ -166,9 +166,9 @@ export class EntryDialog extends BaseElement {
     const problem = problemOf(name);
     if (problem) throw new DriveError('invalid-name', problem);
     const path = joinPath(this.context.path, name);
-    if (entry) return { text: `Renamed to “${(await drive.move(entry.path, path)).name}”.` };
-    if (await drive.stat(path)) throw new DriveError('exists', `“${name}” already exists`);
-    return { text: `Created “${(await drive.mkdir(path)).name}”.` };
+    if (entry) return { text: `Renamed to ${quoted((await drive.move(entry.path, path)).name)}.` };
+    if (await drive.stat(path)) throw new DriveError('exists', `${quoted(name)} already exists`);
+    return { text: `Created ${quoted((await drive.mkdir(path)).name)}.` };
   }
 
   #renderMoveForm(entry: Entry): TemplateResult {

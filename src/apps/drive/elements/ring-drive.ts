@@ -1,6 +1,7 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property, state } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
+import { english } from '../../../elements/texts/direction.ts';
 import { controls, customElement, theme } from '../../../elements/index.ts';
 import { BaseElement } from '../../../elements/shared/base-element.ts';
 import { LogoutController } from '../../../elements/shared/logout-controller.ts';
@@ -8,7 +9,7 @@ import { renderLogout } from '../../../elements/shared/render-logout.ts';
 import { counted } from '../../../kit/words.ts';
 import type { Drive } from '../drive.ts';
 import type { Entry, TrashEntry } from '../types.ts';
-import { Activity, type Notice } from './activity.ts';
+import { Activity } from './activity.ts';
 import { Arrangement } from './arrangement.ts';
 import { download, moveAll, moveInto, undelete, upload, type FolderAction } from './commands.ts';
 // oxlint-disable-next-line import/no-unassigned-import -- It defines an element.
@@ -19,6 +20,7 @@ import { itemOfFile, readDropped } from './picked.ts';
 import { renderCrumbs, renderEntries, renderTrash, type ListContext } from './render-parts.ts';
 import { StatusController } from './status-controller.ts';
 import { listStyles, sharedStyles } from './styles.ts';
+import { TrashController } from './trash-controller.ts';
 import { describeError } from './words.ts';
 
 /** The type of a drag that started at a row. */
@@ -37,7 +39,7 @@ const PICTURE = /\.(avif|gif|jpe?g|png|webp)$/i;
  */
 @customElement('ring-drive')
 export class RingDrive extends BaseElement {
-  static override styles = [theme, controls, sharedStyles, listStyles];
+  static override styles = [theme, english, controls, sharedStyles, listStyles];
 
   /** The result of `drive(files, name)`. */
   @property({ attribute: false }) drive: Drive | undefined;
@@ -50,7 +52,7 @@ export class RingDrive extends BaseElement {
 
   /** How many pages of entries are shown. */
   @state() private pageCount = 1;
-  @state() private trash: { entries: readonly TrashEntry[]; isAsking?: boolean } | undefined;
+  @state() private isInTrash = false;
   @state() private dialog: { entry: Entry | undefined; context: DialogContext } | undefined;
 
   readonly #folder = new FolderController(this, () => ({
@@ -58,6 +60,7 @@ export class RingDrive extends BaseElement {
     path: this.path,
     pageCount: this.#arrangement.needsAllEntries ? Infinity : this.pageCount,
   }));
+  readonly #trash = new TrashController(this, () => (this.isInTrash ? this.drive : undefined));
   readonly #status = new StatusController(this, () => this.drive?.files);
   readonly #logout = new LogoutController(this, () => this.drive?.files.ring);
   readonly #activity = new Activity(this);
@@ -87,7 +90,7 @@ export class RingDrive extends BaseElement {
     this.path = (this.path ?? '').replace(/^\/|\/$/g, ''); // Null after the attribute is removed.
     this.pageCount = 1;
     this.#arrangement.reset();
-    this.trash = undefined;
+    this.isInTrash = false;
     this.dialog = undefined;
   }
 
@@ -101,7 +104,7 @@ export class RingDrive extends BaseElement {
 
   protected override render(): TemplateResult {
     if (this.#logout.isForgotten) return renderLogout();
-    const { drive, trash } = this;
+    const { drive, isInTrash } = this;
     if (!drive) return html`<p class="empty">Opening the drive…</p>`;
     const go = (path: string): void => this.#go(path);
     return html`<div
@@ -111,12 +114,12 @@ export class RingDrive extends BaseElement {
         @drop=${(event: DragEvent) => this.#onDrop(drive, event)}
       >
         <div class="toolbar" part="toolbar">
-          ${renderCrumbs(drive.name, trash ? '' : this.path, go, trash && 'Trash')}
+          ${renderCrumbs(drive.name, isInTrash ? '' : this.path, go, isInTrash ? 'Trash' : undefined)}
           <div class="buttons">
-            ${trash ? this.#renderTrashButtons(drive) : this.#renderButtons(drive)}
+            ${isInTrash ? this.#renderTrashButtons(drive) : this.#renderButtons(drive)}
           </div>
         </div>
-        ${trash ? this.#renderTrash(drive, trash.entries) : this.#renderFolder(drive)}
+        ${isInTrash ? this.#renderTrash(drive) : this.#renderFolder(drive)}
         ${this.#activity.render()}
       </div>
       ${this.#renderDialog()}`;
@@ -144,14 +147,14 @@ export class RingDrive extends BaseElement {
             ${action.label}
           </button>`,
       )}
-      <button @click=${() => this.#inTrash(drive)}>Trash</button>
+      <button @click=${() => (this.isInTrash = true)}>Trash</button>
       <input id="files" type="file" multiple hidden @change=${onPicked} />
       <input id="folder" type="file" webkitdirectory hidden @change=${onPicked} />`;
   }
 
   #renderFolder(drive: Drive): TemplateResult {
     const { entries, error } = this.#folder.listing;
-    return html`${error ? html`<p class="error" role="alert">${describeError(error)}</p>` : nothing}
+    return html`${renderError(error)}
     ${entries?.length ? this.#renderTools(drive, entries) : nothing}
     ${this.#renderEntries(this.#folder.listing)}`;
   }
@@ -199,20 +202,30 @@ export class RingDrive extends BaseElement {
   }
 
   #renderTrashButtons(drive: Drive): TemplateResult | typeof nothing {
-    const { entries = [], isAsking = false } = this.trash ?? {};
+    const { entries = [], asked } = this.#trash;
     if (entries.length === 0) return nothing;
-    const ask = (): void => void (this.trash = { entries, isAsking: !isAsking });
-    const empty = (): Promise<void> =>
-      this.#inTrash(drive, async () => ({
-        text: `Deleted ${counted(await drive.emptyTrash(), 'item')} for good.`,
+
+    const isAsking = asked.length > 0;
+    const toggle = (): void => this.#trash.ask(isAsking ? [] : entries);
+    const empty = (): void => {
+      this.#trash.ask([]);
+      void this.#activity.run(async () => ({
+        text: `Deleted ${counted(await drive.emptyTrash({ only: asked }), 'item')} for good.`,
       }));
-    return html`<button @click=${ask}>${isAsking ? 'Keep them' : 'Empty trash'}</button>
-      ${isAsking ? html`<button class="danger" @click=${empty}>Delete ${counted(entries.length, 'item')} for good</button>` : nothing}`;
+    };
+    return html`<button @click=${toggle}>${isAsking ? 'Keep them' : 'Empty trash'}</button>
+      ${isAsking ? html`<button class="danger" @click=${empty}>Delete ${counted(asked.length, 'item')} for good</button>` : nothing}`;
   }
 
-  #renderTrash(drive: Drive, entries: readonly TrashEntry[]): TemplateResult {
+  #renderTrash(drive: Drive): TemplateResult {
+    const { entries, error } = this.#trash;
+    return html`${renderError(error)} ${this.#renderRemoved(drive, entries)}`;
+  }
+
+  #renderRemoved(drive: Drive, entries: readonly TrashEntry[] | undefined): TemplateResult {
+    if (!entries) return html`<p class="empty">Reading the trash…</p>`;
     if (entries.length > 0) {
-      return renderTrash(entries, ({ id }) => void this.#inTrash(drive, () => undelete(drive, id)));
+      return renderTrash(entries, ({ id }) => void this.#activity.run(() => undelete(drive, id)));
     }
     return html`<p class="empty"><b>The trash is empty</b>Deleted items stay here for 30 days.</p>`;
   }
@@ -227,20 +240,8 @@ export class RingDrive extends BaseElement {
     );
   }
 
-  /** Runs a command, if there is one, and shows the trash as it is afterwards. */
-  #inTrash(drive: Drive, work?: () => Promise<Notice>): Promise<void> {
-    return this.#activity.run(async () => {
-      try {
-        return await work?.();
-      } finally {
-        const entries = await drive.trash();
-        if (!work || this.trash) this.trash = { entries };
-      }
-    });
-  }
-
   #go(path: string): void {
-    this.trash = undefined;
+    this.isInTrash = false;
     if (path === this.path) return;
     this.path = path;
     this.dispatchEvent(new Event('pathchange'));
@@ -305,6 +306,10 @@ export class RingDrive extends BaseElement {
     element?.setAttribute('data-drop', '');
     this.#dropTarget = element;
   }
+}
+
+function renderError(error: unknown): TemplateResult | typeof nothing {
+  return error ? html`<p class="error" role="alert">${describeError(error)}</p>` : nothing;
 }
 
 declare global {

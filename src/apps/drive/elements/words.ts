@@ -1,6 +1,7 @@
 import { messageOf } from '../../../kit/errors.ts';
 import { isUnreadable } from '../../../kit/item-failures.ts';
 import { explainError } from '../../../elements/index.ts';
+import { isolate } from '../../../elements/texts/direction.ts';
 import { counted } from '../../../kit/words.ts';
 import { FilesError, type FilesErrorCode, type FileStatus } from '../../../services/files/index.ts';
 import { TabringError } from '../../../index.ts';
@@ -19,7 +20,12 @@ const FILE_PROBLEMS: Readonly<Partial<Record<FilesErrorCode, string>>> = {
 };
 
 export function formatTime(ms: number): string {
-  return DATES.format(ms);
+  return isolate(DATES.format(ms));
+}
+
+/** A name or a path within a sentence. */
+export function quoted(name: string): string {
+  return `“${isolate(name)}”`;
 }
 
 export function describeStatus({ state, copies, keepers }: FileStatus): string {

@@ -1,3 +1,4 @@
+import { english, isolate } from '../../../elements/texts/direction.ts';
 import { BaseElement } from '../../../elements/shared/base-element.ts';
 import { LogoutController } from '../../../elements/shared/logout-controller.ts';
 import { renderLogout } from '../../../elements/shared/render-logout.ts';
@@ -24,7 +25,7 @@ type Phase = BootReport | { readonly type: 'loading' | 'unpublished' };
  */
 @customElement('ring-site')
 export class RingSite extends BaseElement {
-  static override styles = [theme, controls, styles];
+  static override styles = [theme, english, controls, styles];
 
   /** The result of `openFiles`. */
   @property({ attribute: false }) files: Files | undefined;
@@ -140,7 +141,8 @@ export class RingSite extends BaseElement {
         <span>The site cannot be shown: ${phase.message}</span>${this.#button('Try again')}
       </div>`;
     }
-    const text = phase.type === 'loading' ? 'Loading…' : `“${this.name}” is not published.`;
+    const text =
+      phase.type === 'loading' ? 'Loading…' : `“${isolate(this.name)}” is not published.`;
     return html`<div class="cover" role="status">${text}</div>`;
   }
 

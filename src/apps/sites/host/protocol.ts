@@ -5,7 +5,7 @@ import { parseUrl } from '../../../kit/urls.ts';
 export const BOOT_PAGE = 'tabring-site.html';
 export const SITE_WORKER = 'tabring-site-worker.js';
 
-/** From the boot page to its parent, which answers with a `Welcome`. */
+/** From the boot page to its parent or its opener, which answers with a `Welcome`. */
 export const READY = 'tabring.site.ready';
 
 /** From the application to the boot page, with the port for the site's requests. */

@@ -54,7 +54,7 @@ export function testCache(shared: World): void {
     let count = 0;
     const resourceOf = (path: string): Resource => {
       const control = { '/private': 'private, max-age=600', '/no-store': 'no-store' }[path];
-      const age = path === '/stale' ? { age: '600', 'access-control-expose-headers': 'age' } : {};
+      const age = path === '/stale' ? { age: '600' } : {};
       const headers = { 'content-type': 'text/plain', 'cache-control': control ?? 'max-age=600' };
       return { body: String(count++), headers: { ...headers, ...age } };
     };
@@ -69,6 +69,23 @@ export function testCache(shared: World): void {
       const bodies = await Promise.all(tabs.map(tab => tab.evaluate(fetchAll, origin.url)));
       assert.equal(new Set(bodies.flat()).size, 4 * tabs.length);
     });
+  });
+
+  it('shares nothing of an origin whose `Vary` and age CORS hides', () => {
+    let count = 0;
+    const headers = {
+      ...publicResource('').headers,
+      vary: 'Accept-Language',
+      'access-control-expose-headers': 'ETag',
+    };
+    const read = async (url: string): Promise<string> => (await window.cachedFetch(url)).text();
+    return withCaches(
+      () => ({ body: String(count++), headers }),
+      async origin => {
+        const bodies = await Promise.all(tabs.map(tab => tab.evaluate(read, `${origin.url}tile`)));
+        assert.deepEqual(bodies.toSorted(), ['0', '1']);
+      },
+    );
   });
 
   it('answers the service worker, for a script only with its integrity, and by `Accept`', () => {

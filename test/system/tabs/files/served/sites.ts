@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { before, it } from 'node:test';
-import type { Tab } from '../../harness.ts';
-import { inChromium, type InTab, type World } from './world.ts';
+import { openBrowser } from '../../../../../bench/playback/browsers.ts';
+import { CHROMIUM_FLAGS } from '../../../../../scripts/chromium.ts';
+import { NO_GRACE, withLab, type Lab, type Tab } from '../../harness.ts';
+import { inChromium, PAGE, type InTab, type World } from './world.ts';
 
 type Folder = Record<string, string>;
 
@@ -44,6 +46,15 @@ const curious = (origin: string, key: string): Folder => ({
     }),
   }`),
 });
+
+/** Shows a word from another file, and what comes of navigating the application from a window that it has opened. */
+const APART: Folder = {
+  'index.html': `<!doctype html><body><script type="module">
+    import { word } from './word.js';
+    try { top.opener.top.location = 'about:blank'; } catch (error) { document.body.append(word + ', ' + error.name); }
+  </script>`,
+  'word.js': `export const word = 'imported';`,
+};
 
 /** Shows its version, and follows a link to itself when the application says so. */
 const edition = (name: string): Folder => ({
@@ -121,6 +132,29 @@ async function checkVersions(inTab: InTab): Promise<void> {
   assert.deepEqual(reports, ['new new', 'old old', 'new new', 'old old', 'new new']);
 }
 
+/** A private window blocks third-party cookies. Without partitioned storage, a frame then gets no service worker. */
+async function checkOwnWindow(lab: Lab): Promise<void> {
+  const disabled = CHROMIUM_FLAGS.find(flag => flag.startsWith('--disable-features='));
+  const browser = await lab.launch({ args: [`${disabled},ThirdPartyStoragePartitioning`] });
+  const visitor = await openBrowser(lab, browser, PAGE);
+  const { page } = visitor;
+  await inChromium(visitor)(publish, ['apart', APART]);
+  await visitor.evaluate(() => document.body.replaceChildren(window.served.show('apart')));
+
+  const offer = page.frameLocator('ring-site iframe').getByRole('button', { name: 'new window' });
+  const [own] = await Promise.all([page.context().waitForEvent('page'), offer.click()]);
+  const shown = own.frameLocator('iframe').getByText('imported, SecurityError');
+  await shown.waitFor();
+  await own.reload();
+  await shown.waitFor();
+
+  // The window ends with the visit.
+  await Promise.all([
+    own.waitForEvent('close'),
+    visitor.evaluate(() => document.body.replaceChildren()),
+  ]);
+}
+
 /** The tests of sites. */
 export function testSites(shared: World): void {
   let visitor: Tab;
@@ -144,6 +178,9 @@ export function testSites(shared: World): void {
     await visitor.page.getByRole('button', { name: 'Reload' }).click();
     assert.equal(await reloaded, 'new new');
   });
+
+  it('opens in a window of its own where third-party cookies are blocked', () =>
+    withLab(NO_GRACE, checkOwnWindow));
 
   it('is a single page without any origin if there is no host, and appears once it is published', async () => {
     const name = '<b>é</b>';
