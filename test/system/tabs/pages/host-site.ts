@@ -21,7 +21,8 @@ function translate(alphabet: string): Texts {
   const texts = Object.entries(englishTexts).map(([key, text]) => {
     const english = typeof text === 'string' ? text : text.other;
     const isDropped = (part: string): boolean =>
-      ['{message}', '{id}'].includes(part) || (part === '{name}' && /unnamed|action/.test(key));
+      ['{message}', '{id}'].includes(part) ||
+      (part === '{name}' && /unnamed|action|write/.test(key));
     const letter = (part: string): string => alphabet[Number.parseInt(part, 36) - 10]!.repeat(2);
     const translated = english.replaceAll(/\{\w+\}|[a-z]/gi, part =>
       part.length === 1 ? letter(part) : isDropped(part) ? alphabet : part,
@@ -61,12 +62,12 @@ async function troubledOutbox(): Promise<RingOutbox> {
   const [ann, bob] = [await net.person(), await net.person()];
   await ann.join({ network: 'notes' });
   const ring = await bob.join({ network: 'notes' });
-  const notes = collection<{ id: string }>(ring, 'notes', { offline: true });
-  const { add } = actions(ring, 'app', { add: tx => notes.in(tx).insert({ id: 'a' }) });
+  const notes = collection<{ имя: string }>(ring, 'notes', { key: 'имя', offline: true });
+  const { add } = actions(ring, 'app', { add: tx => notes.in(tx).insert({ имя: 'а' }) });
   await net.settled();
   await Promise.allSettled([add().committed, add().committed]);
   await bob.offline();
-  await notes.insert({ id: 'b' });
+  await notes.insert({ имя: 'б' });
   await net.settled();
   return Object.assign(new RingOutbox(), { ring });
 }
