@@ -10,7 +10,7 @@ const USAGE = `npm run sim -- LAYER [--seed N] [--count N] [options]
 
 Runs a layer on simulated tabs under faults, and checks the outcome. --seed is the first seed (1),
 and --count the number of seeds (1). Seeds 101 to 125, 201 to 225 and so on have six replicas, except in
-model, turnover and watchers. The layers and their options:
+checks, model, turnover and watchers. The layers and their options:
 
   transactions      the workloads append, bank, set and range in turn, on 5 to 7 peers
     --older         every second peer runs the core of the previous release
@@ -24,6 +24,7 @@ model, turnover and watchers. The layers and their options:
   queries           queries in transactions against a model, and constraints
     --control NAME  validate too little, so that seeds fail: outside, returned-rows or no-bounds
     --placement P   auto or spread; every second seed then has a tab of the previous release
+  checks            six people edit a rota, partly offline or with an old page; no state may overfill a shift
   watchers          a crowd observes two runs and a join beside constant writers, while phones crash or lock
     --older         every second tab runs the core of the previous release
   model             generated programs on collections in all modes, against a reference model
@@ -144,6 +145,9 @@ const LAYERS: Readonly<Record<string, Layer>> = {
         placementOf(values),
       );
     },
+  },
+  checks: {
+    run: async seed => (await import('./services/collections/rules/rota-storm.ts')).runStorm(seed),
   },
   watchers: {
     options: ['older'],

@@ -1,5 +1,6 @@
 import { isRecord } from '../../kit/checks.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
+import type { Check } from './support/check-types.ts';
 import type { BackgroundOptions } from './support/environment.ts';
 import { checks, invalid } from './model/errors.ts';
 import type { IndexField } from './model/folded.ts';
@@ -60,6 +61,12 @@ export interface CollectionOptions<Schema extends StandardSchema> extends Backgr
     readonly [Field in FieldOf<OutputOf<Schema>>]?: Referenced | 'self' | ReferenceOptions;
   };
   /**
+   * Rules of your own, by names of your choice. Each runs at the end of every transaction, for each row of this collection
+   * that it has changed, and throws to refuse it with `check-failed`. The names are stored: a page that lacks one cannot
+   * write. Null removes a check.
+   */
+  readonly checks?: Readonly<Record<string, Check<OutputOf<Schema>> | null>>;
+  /**
    * Fields that hold an `Attachment`, or null. Its file is kept for as long as a row has it, and `file` reads it. A peer
    * that declares this opens `tabring/files`, and keeps files for others.
    */
@@ -117,6 +124,7 @@ export interface UntypedOptions extends Versioning, BackgroundOptions {
   readonly unique?: Readonly<Record<string, readonly string[]>>;
   readonly noOverlap?: unknown;
   readonly references?: unknown;
+  readonly checks?: Readonly<Record<string, Check<never> | null>>;
   readonly files?: readonly string[];
   readonly search?: readonly string[];
   readonly offline?: boolean;
@@ -171,6 +179,11 @@ export function checkOptions(options: UntypedOptions): void {
   }
   if (!Array.isArray(files) || !files.every(field => typeof field === 'string')) {
     throw checks.refusal('files', "an array of fields such as ['photo']", files);
+  }
+  const { checks: named = {} } = options as UntypedOptions;
+  if (!isRecord(named)) throw checks.refusal('checks', 'an object of named functions', named);
+  for (const [name, check] of Object.entries(named)) {
+    if (check !== null) checks.type(`checks.${name}`, check, 'function');
   }
   checks.optional('function', { onMerge, onConflict });
   checks.optional('boolean', { offline, lastWriteWins });

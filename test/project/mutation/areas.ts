@@ -5,6 +5,7 @@ import { attachmentGuardsArea, attachmentPinsArea, attachmentTransferArea } from
 import { backoffArea } from './backoff.ts';
 import { broadcastsArea } from './broadcasts.ts';
 import { bulkArea } from './bulk.ts';
+import { checksArea } from './checks.ts';
 import { constraintsArea } from './constraints.ts';
 import {
   continuationArea,
@@ -118,6 +119,7 @@ export const AREAS: readonly Area[] = [
   objectsArea,
   queuesArea,
   constraintsArea,
+  checksArea,
   offlineArea,
   dependenciesArea,
   historyArea,

@@ -1,7 +1,13 @@
-import { codeOf, isVaultFull } from '../../../kit/errors.ts';
+import { codeOf, isVaultFull, messageOf } from '../../../kit/errors.ts';
 import type { Reporter } from '../../../kit/listeners.ts';
-import { CollectionError, type Failure } from '../../collections/remote/client-side.ts';
 import {
+  CollectionError,
+  type Failure,
+  type StoredRow,
+} from '../../collections/remote/client-side.ts';
+import {
+  checkedRowOf,
+  failedCheckOf,
   failureOf,
   hintOf,
   isTransient,
@@ -74,6 +80,23 @@ export function isRefusedFile(error: unknown): boolean {
 export function noRoom(): AccessError {
   const limit = 'it has at most 160,000 records of files, and 10,000 rows with one file';
   return new AccessError('no-space', `the network has no room for a further attachment: ${limit}`);
+}
+
+/**
+ * The message of a check is the application's own text for the user. Its row may be one that the client has not named,
+ * as in a cascade. Null for any other error.
+ */
+export function checkFailure(
+  error: unknown,
+  mayRead: (collection: string, row: StoredRow) => boolean,
+): Failure | null {
+  const check = failedCheckOf(error);
+  const row = checkedRowOf(error);
+  if (!check || !row) return null;
+  if (mayRead(check.collection, row)) return failureOf(error);
+
+  const { id: _, ...withoutRow } = check;
+  return failureOf(new CollectionError('check-failed', messageOf(error), { check: withoutRow }));
 }
 
 /** What a client may know of an error. An error that the gateway cannot name is reported. */

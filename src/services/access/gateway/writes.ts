@@ -31,7 +31,14 @@ import { guardAttachments } from './attachments/on-demand.ts';
 import { checkedWork } from './checked-work.ts';
 import { isPerson, type User } from '../protocol/levels.ts';
 import { DeviceReceipts, forClient } from './device-receipts.ts';
-import { denied, isRefusedFile, isStoreFull, publicFailure, UnknownField } from './failures.ts';
+import {
+  checkFailure,
+  denied,
+  isRefusedFile,
+  isStoreFull,
+  publicFailure,
+  UnknownField,
+} from './failures.ts';
 import { mayPass, mayWrite, ruleUser, type ServedAction } from './rules.ts';
 import type { Caller, Services } from './services.ts';
 
@@ -122,6 +129,10 @@ export class BatchWriter {
         const isOutdated = needsNewPage(error) || error instanceof UnknownField;
         // Only the first action of a batch is ever rejected.
         if (isOutdated && this.#batch.actions[0]?.canWait) throw error;
+        const refusal = checkFailure(error, (collection, row) =>
+          this.#services.rules.mayRead(collection, this.#caller.user, row),
+        );
+        if (refusal) return refusal;
         // Neither a refusal nor a row that was replaced since its author saw it is a mistake of the action.
         const isMistake =
           this.#called !== null &&

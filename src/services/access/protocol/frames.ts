@@ -74,6 +74,13 @@ const failureSchema = v.object({
   code: v.nullable(text(300)),
   dependsOn: v.exactOptional(text(300)),
   limit: v.exactOptional(v.object({ name: text(300), max: count })),
+  check: v.exactOptional(
+    v.object({
+      name: text(300),
+      collection: text(300),
+      id: v.exactOptional(v.union([text(1_024), v.number()])),
+    }),
+  ),
 });
 
 const seenValues = list(v.tuple([count, count, v.nullable(count)]), SEEN_COUNT_MAX);

@@ -1,5 +1,6 @@
 import type { Collection } from '../collection.ts';
-import { CollectionError, invalid } from '../model/errors.ts';
+import { CollectionError, failedCheckOf, invalid, limitOf } from '../model/errors.ts';
+import { ATOMIC_ROWS_MAX } from '../ring/constraints/import-order.ts';
 import { ringContextOf } from '../ring/ring-backend.ts';
 import { bulkOptions } from '../support/store.ts';
 import { inTime, unlessAborted } from '../support/waiting.ts';
@@ -28,6 +29,11 @@ interface Job {
   readonly pacer: Pacer;
 }
 
+interface Writes {
+  readonly parts: readonly Part[];
+  readonly total: number;
+}
+
 type FileRows = AsyncGenerator<readonly [line: number, row: Fields]>;
 
 /** Implements `importFile`. */
@@ -45,9 +51,11 @@ export async function importRows<Row, Input>(
   const text = await openText(content, options.encoding, pacer);
   await inTime(environment, context.open(), options);
   await unlessAborted(context.awaitMerges(call), options.signal);
-  const plan = new ImportPlan(context, (await context.layout.readSchema(call)).indexes);
+  const schema = await context.layout.readSchema(call);
+  const plan = new ImportPlan(context, schema.indexes);
   const { row, key } = collection;
-  const reader = readerOf({ schema: row, key, validator: context.validator }, options);
+  const target = { schema: row, key, validator: context.validator };
+  const reader = readerOf(target, options);
   const job = { text, reader, key, options, pacer };
   const format = options.format ?? (await detectFormat(text));
   for await (const [line, fields] of format === 'csv' ? tableRows(job) : jsonRows(job)) {
@@ -56,7 +64,10 @@ export async function importRows<Row, Input>(
   }
   const parts = await plan.check(options.replace ?? false, { call, pacer });
   options.onCheckProgress?.(1);
-  await write(collection, { parts, total: plan.count }, job);
+  const total = plan.count;
+  if (!schema.checks || !(await writeAtOnce(collection, { parts, total }, job))) {
+    await write(collection, { parts, total }, job);
+  }
   return plan.count;
 }
 
@@ -117,9 +128,31 @@ async function* tableRows({ text, reader, key, options, pacer }: Job): FileRows 
   else console.warn(`tabring: ${message}`);
 }
 
+/**
+ * Checks run only when rows are written. So one transaction writes the whole file if it can, and a refusal then leaves
+ * nothing behind. Returns false if the file is too large for that.
+ */
+async function writeAtOnce<Row, Input>(
+  collection: Collection<Row, Input>,
+  { parts, total }: Writes,
+  job: Job,
+): Promise<boolean> {
+  if (total > ATOMIC_ROWS_MAX) return false;
+
+  const rows = parts.flatMap(part => part.rows);
+  try {
+    await write(collection, { parts: [{ rows, isAtomic: true }], total }, job);
+    return true;
+  } catch (error) {
+    const limit = limitOf(error instanceof FileError ? error.cause : error);
+    if (limit?.name.startsWith('transaction-')) return false;
+    throw error;
+  }
+}
+
 async function write<Row, Input>(
   collection: Collection<Row, Input>,
-  { parts, total }: { readonly parts: Iterable<Part>; readonly total: number },
+  { parts, total }: Writes,
   { options, pacer }: Job,
 ): Promise<void> {
   const { replace = false } = options;
@@ -137,7 +170,8 @@ async function write<Row, Input>(
       const terms = { ...common, onProgress, isAtomic };
       await collection.insertAll(rows, terms);
     } catch (cause) {
-      const line = part[written - before]?.line;
+      const check = failedCheckOf(cause);
+      const line = (part.find(({ id }) => id === check?.id) ?? part[written - before])?.line;
       if (!(cause instanceof CollectionError) || line === undefined) throw cause;
       const problem = `${cause.message}; ${written} rows are written`;
       throw new FileError(line, problem, { code: cause.code, cause });

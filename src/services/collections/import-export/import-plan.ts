@@ -97,7 +97,7 @@ export class ImportPlan {
   }
 
   /** Throws for the first line whose key or unique value is taken, or that breaks a constraint. Returns the parts to write. */
-  async check(replace: boolean, reading: Reading): Promise<Iterable<Part>> {
+  async check(replace: boolean, reading: Reading): Promise<Part[]> {
     const { layout, key } = this.#context;
     let first: { readonly line: number; readonly error: () => FileError } | undefined;
     const refuse = (line: number, error: () => FileError): void => {

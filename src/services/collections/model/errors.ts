@@ -1,5 +1,6 @@
 import { Checks } from '../../../kit/checks.ts';
 import { codeOf, CodedError } from '../../../kit/errors.ts';
+import type { StoredRow } from './values/stored-row.ts';
 
 /**
  * The code of a `CollectionError`. Calls of a collection can also reject with a `TabringError`.
@@ -11,10 +12,11 @@ import { codeOf, CodedError } from '../../../kit/errors.ts';
  * - `not-found`: the row to update does not exist, the row that a field of `references` names, or the entry to revert.
  * - `overlap`: the row's interval overlaps that of another row, against `noOverlap`.
  * - `referenced`: the row cannot be deleted, because another row refers to it.
+ * - `check-failed`: one of the collection's `checks` has thrown. The error has its message, and `check` names it.
  * - `changed`: undo, redo or `revert` would overwrite a later change, or an offline write one that its author has not seen.
  * - `irreversible`: the history lacks values of the entry to revert, because it was shortened or a row was erased.
- * - `outdated`: another `version` of the page has replaced a field that this write or query needs, or the gateway does
- *   not know a field of the row.
+ * - `outdated`: another `version` of the page has replaced a field that this write or query needs, the gateway does
+ *   not know a field of the row, or this page lacks one of the collection's `checks`.
  * - `timeout`: the call's `timeoutMs` expired while it waited for other work of this tab, such as earlier writes.
  * - `no-index`: no index serves the query. The message names the index to declare.
  * - `index-building`: the index that the query needs is not complete yet.
@@ -33,6 +35,7 @@ export type CollectionErrorCode =
   | 'not-found'
   | 'overlap'
   | 'referenced'
+  | 'check-failed'
   | 'changed'
   | 'irreversible'
   | 'outdated'
@@ -54,7 +57,19 @@ export interface RefusedRows {
   readonly collection?: string;
 }
 
+/** The check that has refused a write, and the row for which it ran. */
+export type FailedCheck = {
+  /** Its name in the option `checks`. */
+  readonly name: string;
+  readonly collection: string;
+  /** The key of the row. A gateway leaves it out if the client may not read that row. */
+  readonly id?: string | number;
+};
+
 interface Details {
+  readonly check?: FailedCheck | undefined;
+  /** See `checkedRowOf`. */
+  readonly checkedRow?: StoredRow | undefined;
   readonly cause?: unknown;
   readonly limit?: CodedError['limit'];
   /** See `hintOf`. */
@@ -73,12 +88,16 @@ export class CollectionError extends CodedError<CollectionErrorCode> {
   readonly position: number | null;
   /** For errors in an imported file: the line number, from 1. Otherwise null. */
   readonly line: number | null;
+  /** For `check-failed`: the check and its row. */
+  declare readonly check?: FailedCheck;
 
   constructor(code: CollectionErrorCode, message: string, details: Details = {}) {
     super(code, message, details);
     this.name = 'CollectionError';
     this.position = details.position ?? null;
     this.line = details.line ?? null;
+    const check = details.check ?? failedCheckOf(details.cause);
+    if (check) this.check = check;
     allDetails.set(this, details);
   }
 }
@@ -100,6 +119,15 @@ export function hintOf(error: unknown): string | undefined {
 /** The rows of `changed`, the `duplicate` of a unique value, `overlap`, `referenced`, or the `not-found` of a missing parent. */
 export function rowsOf(error: unknown): RefusedRows | undefined {
   return allDetails.get(error as object)?.rows;
+}
+
+export function failedCheckOf(error: unknown): FailedCheck | undefined {
+  return error instanceof CollectionError ? error.check : undefined;
+}
+
+/** The row for which a check has failed in this tab: as it would have been, or as it was before its deletion. */
+export function checkedRowOf(error: unknown): StoredRow | undefined {
+  return allDetails.get(error as object)?.checkedRow;
 }
 
 export function aborted(cause: unknown): CollectionError {

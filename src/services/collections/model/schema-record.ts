@@ -54,6 +54,10 @@ export type SchemaRecord = {
   readonly latest?: LatestVersion;
   /** The fields that any page has declared as `files`. Every tab keeps their pins. */
   readonly files?: readonly string[];
+  /** The names of the `checks` that pages have declared. A page that lacks one must not write. */
+  readonly checks?: readonly string[];
+  /** Set until the bounds of all rows have the number of a schema with these checks. */
+  readonly hasNewChecks?: true;
   /** A continuation has made the collection anew, because it had no copy of it. See merges/without-copy.ts. */
   readonly isStandIn?: true;
 };

@@ -22,7 +22,9 @@ export interface SchemaWishes {
   indexes(schema: SchemaRecord): readonly IndexDeclaration[];
   readonly files: readonly string[];
   readonly latest: LatestVersion | undefined;
-  /** Whether its references replace the `onDelete` of the stored ones. */
+  /** By name. Null for one that the page removes. */
+  readonly checks: ReadonlyMap<string, object | null>;
+  /** Whether its references replace the `onDelete` of the stored ones, and whether it removes checks. */
   readonly mayReplace: boolean;
 }
 
@@ -55,7 +57,7 @@ export function revised(
   const latest = withLatest(before.latest, wishes.latest);
   const files = [...new Set([...(before.files ?? []), ...wishes.files])];
   const plain = {
-    ...before,
+    ...withChecks(before, wishes),
     indexes: [...kept, ...declared],
     ...(latest && { latest }),
     ...(files.length > 0 && { files }),
@@ -68,6 +70,19 @@ export function revised(
   );
   if (before.number > 0 && isSameValue(after, before)) return before;
   return { ...after, number: before.number + 1, key: wishes.key };
+}
+
+/** A page removes a check only when it is loaded. Otherwise it would take turns for ever with a page that still has it. */
+function withChecks(schema: SchemaRecord, { checks, mayReplace }: SchemaWishes): SchemaRecord {
+  const { checks: stored = [], ...others } = schema;
+  const kept = stored.filter(name => !mayReplace || checks.get(name) !== null);
+  const added = [...checks.keys()].filter(name => checks.get(name) && !stored.includes(name));
+  const names = [...kept, ...added];
+  return {
+    ...others,
+    ...(names.length > 0 && { checks: names }),
+    ...(added.length > 0 && schema.number > 0 && { hasNewChecks: true }),
+  };
 }
 
 /** The schema without these indexes, and without the span indexes that no constraint needs any more. */

@@ -25,6 +25,6 @@ export { unlessOutdated } from '../support/latest-version.ts';
 export { rowOrderOf } from '../support/query-steps.ts';
 export { onDemand } from '../support/on-demand.ts';
 export { attachers, type Attacher } from '../support/attachments.ts';
-export { hintOf, limitOf } from '../model/errors.ts';
+export { checkedRowOf, failedCheckOf, hintOf, limitOf } from '../model/errors.ts';
 export { TRANSACTION_LIMITS } from '../ring/writes/row-limit.ts';
 export { inDependencyOrder } from '../model/constraints/dependency-order.ts';

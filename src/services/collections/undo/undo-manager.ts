@@ -32,6 +32,7 @@ const STEPS_MAX = 100;
 /** Trying again would not help: the step is given up, so that those before it can be undone. */
 const FINAL_CODES = new Set<unknown>([
   'changed',
+  'check-failed',
   'duplicate',
   'invalid-argument',
   'invalid-row',

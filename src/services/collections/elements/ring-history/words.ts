@@ -129,6 +129,7 @@ function namesRow(error: unknown): error is RevertError {
 
 export function describeFailure(error: unknown, words: Words): string {
   const code = codeOf(error);
+  if (code === 'check-failed') return messageOf(error); // The application has written it for the user.
   const known = EXPLAINED_CODES.find(each => each === code);
   if (known) return words.text(`history.${known}`);
   if (retryReasonOf(code) === 'contended') return words.text('history.unreachable');

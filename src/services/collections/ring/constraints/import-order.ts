@@ -36,7 +36,7 @@ import { isEnforced } from './row-checks.ts';
 import { inGroups } from './violations.ts';
 
 /** What one transaction is sure to hold. */
-const ATOMIC_ROWS_MAX = 1_000;
+export const ATOMIC_ROWS_MAX = 1_000;
 
 /** Small cycles share a transaction. */
 const SHARED_ROWS_MAX = 16;

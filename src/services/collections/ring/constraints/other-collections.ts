@@ -6,6 +6,7 @@ import { Layout, SCHEMA, type SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import type { SortedMap } from '../runs/sorted-map.ts';
 import { hasRowsLeft } from '../schema/foundings.ts';
+import { enforceNewChecks } from './stored-checks.ts';
 import { latestOpened } from '../../support/opened-collections.ts';
 
 /* A reference joins two collections, of which a page may know only one. */
@@ -58,6 +59,7 @@ function undeclared(known: OperationContext, name: string): OperationContext {
     untilComplete: rows => untilTakenOver(context, context, rows),
     untilBuilt: async () => {
       const { indexes } = await layout.readSchema();
+      await enforceNewChecks(layout);
       if (indexes.some(({ isReady }) => !isReady)) throw unready('building an index');
     },
     backlogOf: () => null,

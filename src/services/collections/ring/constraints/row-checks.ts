@@ -10,12 +10,12 @@ import type { PlannedChange } from '../writes/row-writer.ts';
 import { checkNoOverlap, isCheckable } from './no-overlap.ts';
 import { checkParent } from './references.ts';
 
-/** Whether each index that a check needs exists and is complete. */
+/** Whether each index that a check needs exists and is complete, and no tab can write without the `checks`. */
 // Stored: a schema from before 0.5.0 has no span index.
 export function isEnforced(schema: SchemaRecord): boolean {
   const isComplete = ({ isUnique, span, isReady }: IndexRecord): boolean =>
     isReady || !(isUnique || span);
-  return schema.indexes.every(isComplete) && !lacksSpans(schema);
+  return schema.indexes.every(isComplete) && !lacksSpans(schema) && !schema.hasNewChecks;
 }
 
 export function lacksSpans(schema: SchemaRecord): boolean {
@@ -28,6 +28,7 @@ export function needsUnbuilt({ schema, id, before, after }: PlannedChange): bool
   const isNew = (index: IndexRecord): boolean =>
     index.isUnique && (!before || indexKey(index, before, id) !== indexKey(index, after, id));
   return (
+    schema.hasNewChecks === true ||
     schema.indexes.some(index => !index.isReady && isNew(index)) ||
     spanIndexesFor(schema).some(
       index =>

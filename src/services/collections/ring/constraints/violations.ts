@@ -1,3 +1,4 @@
+import { messageOf } from '../../../../kit/errors.ts';
 import { pushTo } from '../../../../kit/lists.ts';
 import { asService } from '../../../../kit/transactions.ts';
 import {
@@ -8,8 +9,9 @@ import {
   storedIntervalOf,
   type Interval,
 } from '../../model/constraints/intervals.ts';
-import { CollectionError } from '../../model/errors.ts';
+import { CollectionError, failedCheckOf } from '../../model/errors.ts';
 import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import { checksOf, loadCheckRunner } from '../../support/declared-checks.ts';
 import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
 import type { Declared, OperationContext } from '../operation-context.ts';
 import { WHOLE } from '../runs/sorted-map.ts';
@@ -19,14 +21,16 @@ const CALLS_AT_ONCE = 32;
 
 /** A stored row that breaks a constraint. */
 export interface Violation<Row> {
-  /** The name of the rule in `noOverlap`, or the field in `references`. */
+  /** The name of the rule in `noOverlap` or `checks`, or the field in `references`. */
   readonly constraint: string;
   /** The code with which a write of this row would be refused. `invalid-row`: its interval does not end after it begins. */
-  readonly code: 'overlap' | 'not-found' | 'invalid-row';
+  readonly code: 'overlap' | 'not-found' | 'invalid-row' | 'check-failed';
   /** The row, as `get` returns it. */
   readonly row: Row;
   /** For `overlap`: a row that it overlaps, and that begins no later. */
   readonly other?: Row;
+  /** For `check-failed`: what the check has thrown. */
+  readonly message?: string;
 }
 
 /** Checks a row in a transaction. The scan is no snapshot, so it also suspects rows that were only being moved. */
@@ -50,6 +54,46 @@ export async function findViolations(
     for (const found of results) if (found) violations.push({ constraint: one.name, ...found });
   }
   return violations;
+}
+
+/** Runs each of this page's checks for each row, as if that had just been inserted. */
+export async function findFailedChecks(
+  context: OperationContext,
+  options: StoreCallOptions,
+): Promise<Violation<StoredRow>[]> {
+  const { layout, validator } = context;
+  const checks = [...checksOf(context)].flatMap(([name, one]) => (one ? { name, ...one } : []));
+  if (checks.length === 0) return [];
+
+  const { runCheck } = await loadCheckRunner(layout.store);
+  const failuresOf = async (tx: StoreTransaction, id: RowId): Promise<Violation<StoredRow>[]> => {
+    const after = (await layout.rows.locate(tx, rowKey(id))).value as StoredRow | undefined;
+    if (!after) return [];
+
+    const failures: Violation<StoredRow>[] = [];
+    for (const check of checks) {
+      try {
+        await runCheck(tx, check, { id, before: undefined, after });
+      } catch (error) {
+        if (!failedCheckOf(error)) throw error;
+        const row = await validator.read(after);
+        failures.push({
+          constraint: check.name,
+          code: 'check-failed',
+          row,
+          message: messageOf(error),
+        });
+      }
+    }
+    return failures;
+  };
+
+  const ids: RowId[] = [];
+  for await (const [id] of allRows(context, options)) ids.push(id);
+  const found = await inGroups(ids, id =>
+    asService(layout.store).transaction(tx => failuresOf(tx, id), options),
+  );
+  return found.flat();
 }
 
 async function suspectOverlaps(

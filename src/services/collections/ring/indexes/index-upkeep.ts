@@ -18,6 +18,8 @@ import { within } from '../../support/waiting.ts';
 import { fieldsOfRule } from '../../model/constraints/intervals.ts';
 import { latestOf } from '../../model/schema/versions.ts';
 import { lacksSpans } from '../constraints/row-checks.ts';
+import { enforceNewChecks } from '../constraints/stored-checks.ts';
+import { checksOf } from '../../support/declared-checks.ts';
 
 /** Keeps the stored schema in line with what this page declares: builds indexes, and brings old rows up to date. */
 export class IndexUpkeep {
@@ -143,7 +145,9 @@ export class IndexUpkeep {
     const { layout, key, files } = this.#context;
     const latest = await latestOf(this.#context);
     const mayReplace = !this.#hasDeclared;
-    const schema = await layout.declare({ key, indexes: wanted, files, latest, mayReplace }, read);
+    const checks = checksOf(this.#context);
+    const wishes = { key, indexes: wanted, files, latest, checks, mayReplace };
+    const schema = await layout.declare(wishes, read);
     this.#hasDeclared = true;
     for (const each of declared) {
       const id = findIndex(schema, each)?.id;
@@ -174,15 +178,17 @@ export class IndexUpkeep {
     await this.build();
   }
 
-  /** Builds the indexes that are not ready. Calls share the work. */
+  /** Builds the indexes that are not ready, and enforces new checks. Calls share the work. */
   build(): Promise<void> {
     this.#building ??= buildIndexes(this.#context, this.#backlog)
+      .then(() => enforceNewChecks(this.#context.layout))
       .then(() => clearDropped(this.#context.layout))
       .finally(() => (this.#building = undefined));
     return this.#building;
   }
 }
 
-function isSettled({ indexes, dropped = [] }: SchemaRecord): boolean {
+function isSettled({ indexes, dropped = [], hasNewChecks }: SchemaRecord): boolean {
+  if (hasNewChecks) return false;
   return indexes.every(({ isReady }) => isReady) && dropped.every(({ isCleared }) => isCleared);
 }

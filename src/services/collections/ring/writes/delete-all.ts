@@ -65,8 +65,10 @@ export async function deleteInBatches(
       const batch = units.slice(at, at + size);
       const keys = batch.flat().map(({ id }) => rowKey(id));
       await batches.add(keys, () => remove(batch));
-      // Rows with attachments share the counters of their quotas.
-      if (schema.files || ownFields(context, schema).length > 0) await batches.end();
+      // Rows with attachments share the counters of their quotas, and checks read the neighbours of a row.
+      if (schema.files || schema.checks || ownFields(context, schema).length > 0) {
+        await batches.end();
+      }
     }
   } finally {
     await batches.end();

@@ -153,8 +153,8 @@ async function writeEach(
   const usedCount = new Set(rows.flatMap(({ entries }) => entries.map(({ map }) => map))).size - 1;
   // Each entry may be in a run of its own, whose bounds count as well; one that is replaced has another one to delete.
   const copies = options.replace && layout.rows.journal?.isActive ? 2 : 1;
-  const { indexes, files = [] } = await layout.schema(1);
-  const checkKeys = KEYS_PER_CHECK * (constraintCount(indexes) + 2 * files.length);
+  const { indexes, files = [], checks = [] } = await layout.schema(1);
+  const checkKeys = KEYS_PER_CHECK * (constraintCount(indexes) + checks.length + 2 * files.length);
   const keysPerRow = 1 + copies + usedCount * (options.replace ? 4 : 2) + checkKeys;
   const countMax = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
   const batches = new Batches(onProgress);
@@ -167,7 +167,7 @@ async function writeEach(
 
 /** The checks of a row read its neighbours, so such rows are written in order, in one transaction after the other. */
 function isConstrained({ schema }: Job): boolean {
-  return constraintCount(schema.indexes) > 0;
+  return constraintCount(schema.indexes) > 0 || schema.checks !== undefined;
 }
 
 function keysOf(rows: readonly NewRow[]): string[] {

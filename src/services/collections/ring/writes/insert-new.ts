@@ -7,6 +7,7 @@ import type { SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import type { Entry, PlannedRow } from './planned-row.ts';
 import { isWithin } from '../runs/run-directory.ts';
+import { hasDeclaredChecks } from '../../support/declared-checks.ts';
 import { historians } from '../../support/row-changes.ts';
 import { bulkOptions, type StoreCallOptions, type StoreTransaction } from '../../support/store.ts';
 import { isEnforced } from '../constraints/row-checks.ts';
@@ -86,6 +87,7 @@ export async function insertIfNew(
     isOld(context, schema) &&
     (schema.latest !== undefined || schema.indexes.some(one => one.isUnique));
   const hasChecks = constraintCount(schema.indexes) > 0 || schema.indexes.some(({ span }) => span);
+  if (schema.checks || hasDeclaredChecks(context)) return false;
   if (hasChecks || schema.files || isOutdated || !isEnforced(schema)) return false;
   const insertRun = async (
     tx: StoreTransaction,

@@ -1,6 +1,6 @@
 import { CodedError } from '../../../../kit/errors.ts';
 import { isSameValue } from '../../../../kit/same-value.ts';
-import { passFullVault } from '../../../../kit/transactions.ts';
+import { passFullVault, upkeepRuns } from '../../../../kit/transactions.ts';
 import { sleep } from '../../../../kit/waiting.ts';
 import { entryKey } from '../../model/entries.ts';
 import { invalid } from '../../model/errors.ts';
@@ -17,6 +17,8 @@ import { sizeOf } from '../../model/values/value-size.ts';
 import type { RowContext } from '../../support/backend.ts';
 import { historians } from '../../support/row-changes.ts';
 import { leftSignal, type StoreTransaction } from '../../support/store.ts';
+import { checkLater } from '../../support/unchecked-changes.ts';
+import { missingCheck, refuseMissingCheck } from '../constraints/stored-checks.ts';
 import { loadLedger } from '../attachments/on-demand.ts';
 import type { IndexRecord, Layout, SchemaRecord } from '../layout.ts';
 import { allOf, blaming, planEntry, type Checking } from './entry-writer.ts';
@@ -53,7 +55,7 @@ export interface WriteTerms {
   readonly gate: RowGate;
   /** When the gate checks the constraints. */
   readonly checking: Checking;
-  /** Set for an edit of the application, which the history records. `root`: see `Historian.note`. */
+  /** Set for an edit of the application, which the `checks` see and the history records. `root`: see `Historian.note`. */
   readonly edit?: { readonly context: RowContext; readonly root?: string };
 }
 
@@ -109,6 +111,8 @@ export async function writeRow(
   { gate, checking, edit }: WriteTerms = UNCHECKED,
 ): Promise<StoredRow | undefined> {
   const key = rowKey(id);
+  // Upkeep finishes the cascade of a merge as an edit, and must not be refused.
+  const needsChecks = edit !== undefined && !upkeepRuns.has(tx);
   for (let count = 0; count < TURNS_MAX; count++) {
     const takeTurn = RowTurns.of(tx).begin();
     const place = await layout.rows.locate(tx, key);
@@ -116,6 +120,7 @@ export async function writeRow(
     const changed = await change(before);
     // Another tab may have added an index that this one has not heard of.
     const schema = await layout.schema(place.bounds.schema);
+    if (needsChecks && missingCheck(layout, schema) !== undefined) await refuseMissingCheck(layout);
     const { indexes } = schema;
     const after = changed && withFolded(indexes, changed);
     // A row is refused before the first write: a caller may catch that, and commit the rest.
@@ -154,6 +159,7 @@ export async function writeRow(
       countRow(tx);
       if (edit) {
         const { context, root } = edit;
+        if (needsChecks) checkLater(tx, { context, id, before, after });
         historians.get(layout.store)?.note(tx, { context, id, before, after }, root);
       }
       return true;

@@ -1,5 +1,10 @@
 import { codeOf, retryReasonOf } from '../../../../../kit/errors.ts';
-import { CollectionError, limitOf, type CollectionErrorCode } from '../../../model/errors.ts';
+import {
+  CollectionError,
+  failedCheckOf,
+  limitOf,
+  type CollectionErrorCode,
+} from '../../../model/errors.ts';
 import { OutboxError, type OutboxErrorCode } from './errors.ts';
 import type { Failure } from './records.ts';
 
@@ -23,7 +28,9 @@ export function failureOf(error: unknown): Failure {
   const { name, message } = error instanceof Error ? error : { name: 'Error', message: error };
   const code = codeOf(error);
   const limit = limitOf(error);
+  const check = failedCheckOf(error);
   return {
+    ...(check && { check: { ...check, name: short(check.name) } }),
     ...(limit && { limit: { name: short(limit.name), max: limit.max } }),
     name: short(name),
     message: short(message),
@@ -36,11 +43,11 @@ export function failureOf(error: unknown): Failure {
 export const revivers = /* @__PURE__ */ new Map<string, (failure: Failure) => Error>();
 
 export function errorOf(failure: Failure): Error {
-  const { name, message, code, dependsOn, limit } = failure;
+  const { name, message, code, dependsOn, limit, check } = failure;
   const revive = revivers.get(name);
   if (revive) return revive(failure);
   if (name === 'CollectionError') {
-    return new CollectionError(code as CollectionErrorCode, message, { limit });
+    return new CollectionError(code as CollectionErrorCode, message, { limit, check });
   }
   if (name === 'OutboxError') {
     return new OutboxError(code as OutboxErrorCode, message, { dependsOn });

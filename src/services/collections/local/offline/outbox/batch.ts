@@ -12,6 +12,7 @@ import { BATCH_RESULT_BYTES, type Result as Returned } from '../disk/results.ts'
 import { checkedAtEnd } from '../../../support/last-checks.ts';
 import type { StoredRow } from '../../../model/index-entry.ts';
 import { logEdits } from '../../../support/edit-log.ts';
+import { checkNow } from '../../../support/unchecked-changes.ts';
 import { checkSeen, type CommitState } from './unseen-changes.ts';
 
 /** Actions run one after the other, each with reads of its own. */
@@ -144,6 +145,7 @@ export async function commitBatch<
       const log = logEdits(tx);
       const result = await checkedAtEnd(tx, () => ports.run(tx, action, caller, keep));
       if (action.expected) await checkSeen(action.expected, log, { own, beganMs, isVisible });
+      await checkNow(tx);
       if (seenUpTo !== undefined) own.add(action, log.written);
       doneCount = results.push(result);
       if (clock.now() > endMs || sizeOf(returned) > BATCH_RESULT_BYTES) break;
