@@ -170,9 +170,9 @@ export class MemoryOnlyEvent extends Event {
   }
 }
 
-/** Most of the tabs that this one is linked to run a later version of the page, by the `version` given to `join`. */
+/** A later version of the page has joined the network, by the `version` given to `join`. It is not repeated after a reload. */
 export class OutdatedEvent extends Event {
-  /** Most of those tabs run this version or a later one. */
+  /** The later version. */
   readonly version: string;
   constructor(version: string) {
     super('outdated');

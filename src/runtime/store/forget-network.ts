@@ -13,6 +13,7 @@ import { noteLogout } from './logouts.ts';
 import { dropKeeper, readMarkNote } from './mark-note.ts';
 import { holdersKey } from './named-holders.ts';
 import { countPendingActions, offlineNameOf } from './offline-store.ts';
+import { clearOutdatedNote } from './outdated-note.ts';
 import { clearFormer } from './own-store.ts';
 import { stateOfDatabase, storeError } from './peer-database.ts';
 import { listStores } from './store-claims.ts';
@@ -51,6 +52,7 @@ export async function forgetNetwork(network: string, isForced: boolean): Promise
 
     const note = readMarkNote(network);
     clearFormer(network);
+    clearOutdatedNote(network);
     clearLocalStorage(network, { mayHaveStores: failures.length > 0 });
     noteLogout(network, { isOwn: true });
     if (failures.length > 0) throw failures[0];
@@ -102,6 +104,7 @@ async function forgetInTurn(
  */
 export async function clearAfterLeaving(network: string, atMs: number): Promise<void> {
   clearFormer(network);
+  clearOutdatedNote(network);
 
   const isLate = Date.now() - atMs >= RELEASE_MS;
   if (!isLate || isStorageRefused()) return;
