@@ -39,6 +39,8 @@ export const OUTBOX_TEXTS = {
   'outbox.blocked':
     'This page cannot send this change. Reload it: a newer version may send it. If another page has made the change, open that one.',
   'outbox.discard': 'Discard the change',
+  /** For a waiting change that fails on this browser's rows. It is still sent. */
+  'outbox.failing': 'Will probably not be saved:',
   'outbox.rejected': 'Not saved:',
   'outbox.retry': 'Try again',
   /** In place of `outbox.retry`, for an edit that would replace another person's change. */

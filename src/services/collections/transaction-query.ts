@@ -1,4 +1,5 @@
 import type { IndexField } from './model/folded.ts';
+import type { RowId } from './model/index-entry.ts';
 import type { RowPage, RowWindow } from './model/queries/row-order.ts';
 import type { RowContext, TransactionRows } from './support/backend.ts';
 import { readOrder, readSize } from './support/query-steps.ts';
@@ -54,6 +55,14 @@ export class TransactionQuery<Row> {
   /** Counts the matching rows by reading their index entries. It conflicts as `all` does. */
   count(): Promise<number> {
     return this.#read(rows => rows.count(this.#options));
+  }
+
+  /**
+   * In a live function: the keys of the matching rows that have edits which are not committed yet. The function runs again
+   * when these change. In a transaction it is empty.
+   */
+  pending(): Promise<ReadonlySet<RowId>> {
+    return this.#read(async rows => (await rows.pending?.(this.#options)) ?? new Set<RowId>());
   }
 
   async #find(window: RowWindow, limit: number): Promise<RowPage> {

@@ -52,7 +52,7 @@ export const liveArea: Area = {
     },
     'src/services/collections/live/draw-pending.ts': {
       'live-without-pending': {
-        source: `if (own === page || isObserved) return own;`,
+        source: `if (own === page || isObserved || tellsPending) return own;`,
         replacement: `return page;`,
         why: 'An edit shows only when it is committed.',
       },

@@ -56,9 +56,10 @@ export function drawPending(all: readonly Committed[]): {
 }
 
 /** A later page shows only the pending rows behind its cursor. */
-function drawn({ entry: { window, order, view, isObserved }, page, overlay }: Committed): RowPage {
+function drawn({ entry, page, overlay }: Committed): RowPage {
+  const { window, order, view, isObserved, tellsPending } = entry;
   const own = view.draw(page, overlay);
-  if (own === page || isObserved) return own;
+  if (own === page || isObserved || tellsPending) return own;
 
   const { after } = window;
   if (after === undefined) return { ...page, rows: own.rows };

@@ -83,9 +83,9 @@ export class LiveReads implements RunReads {
   }
 
   /** Returns the same object for equal reads, and follows it until `retain` leaves it out. */
-  add({ context, query, window, isObserved = false }: Read): OrderedRead {
+  add({ context, query, window, isObserved = false, tellsPending = false }: Read): OrderedRead {
     const order = rowOrderOf(context, query);
-    const name = this.#names.of({ context, query, window }, order);
+    const name = `${tellsPending} ${this.#names.of({ context, query, window }, order)}`;
     const known = this.#entries.get(name);
     if (known) return known;
     // A text field that shows an observed row loses keystrokes unless the write is drawn during its call.
@@ -93,7 +93,7 @@ export class LiveReads implements RunReads {
     const ports = { redraw, reread: () => this.#pull(true) };
     const view = new PendingView(context, order, { size: window.size }, ports);
     if (!this.#terms.isOptimistic) view.close();
-    const entry = { context, query, window, isObserved, order, view };
+    const entry = { context, query, window, isObserved, tellsPending, order, view };
     this.#entries.set(name, entry);
     this.#failure = null;
 
@@ -264,13 +264,13 @@ function asLocal(outcome: Outcome | undefined): Outcome | undefined {
   return outcome && 'page' in outcome ? { page: { ...outcome.page, isLocal: true } } : outcome;
 }
 
-function isSame({ isObserved }: Read, a: Outcome, b: Outcome): boolean {
+function isSame({ isObserved, tellsPending }: Read, a: Outcome, b: Outcome): boolean {
   const parts = ({ rows, end, isLocal = false, isCut = false, pending }: RowPage) => [
     rows,
     end,
     isLocal,
     isCut,
-    isObserved && [...(pending ?? [])],
+    (isObserved || tellsPending) && [...(pending ?? [])],
   ];
   if ('page' in a && 'page' in b) return isSameValue(parts(a.page), parts(b.page));
   return 'error' in a && 'error' in b && messageOf(a.error) === messageOf(b.error);

@@ -100,6 +100,10 @@ export class LiveRun {
       ...{ find, get, stored: get },
       // Only the rows show what pending writes do to their number.
       count: async query => (await this.#read({ context, query, window: ALL }, true)).rows.length,
+      pending: async query => {
+        const page = await this.#read({ context, query, window: ALL, tellsPending: true }, false);
+        return new Set(page.pending);
+      },
       apply: () =>
         Promise.reject(invalid(`a live function cannot write to ${context.name}: it only reads`)),
     };

@@ -87,6 +87,8 @@ export interface TransactionRows {
   /** `limit` is the number of rows to read from the index. */
   find(query: QueryOptions, window: RowWindow, limit: number): Promise<RowPage>;
   count(query: QueryOptions): Promise<number>;
+  /** The keys of the matching rows that have pending writes. Only a live function draws such writes. */
+  pending?(query: QueryOptions): Promise<ReadonlySet<RowId>>;
   /** Resolves to the row after the step, or for a deletion to whether there was a row. */
   apply(step: RowStep, mode?: WriteMode): Promise<unknown>;
 }
@@ -114,6 +116,8 @@ export interface Read {
   readonly window: RowWindow;
   /** Set for the only read of an observed query. It needs no cursor: any `end` says that there are more rows. */
   readonly isObserved?: boolean;
+  /** Set if its outcome must change when other rows are pending, as that of an observed query does. */
+  readonly tellsPending?: boolean;
 }
 
 /** Its rows are shared, and must not be changed. */

@@ -61,7 +61,10 @@ export function explanation(state: OutboxState, words: Words): string {
 }
 
 /** An error of the application's own action is shown as it is. */
-export function describeRejection({ error, conflicts }: RejectedAction, words: Words): string {
+export function describeRejection(
+  { error, conflicts }: Pick<RejectedAction, 'error' | 'conflicts'>,
+  words: Words,
+): string {
   const { name, code = '', message } = error;
   if (code === 'depends-on-rejected') {
     return words.text(error.dependsOn ? 'rejected.dependent' : 'rejected.replaced');

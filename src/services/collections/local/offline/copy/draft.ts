@@ -1,4 +1,5 @@
 import type { Transaction } from '../../../../../index.ts';
+import { codeOf } from '../../../../../kit/errors.ts';
 import { isSameValue } from '../../../../../kit/same-value.ts';
 import { checkAwaited } from '../../../../../kit/unawaited.ts';
 import { checkAttachments } from '../../../model/attachment.ts';
@@ -7,6 +8,7 @@ import { duplicateValue, rowKey, type RowId, type StoredRow } from '../../../mod
 import type { RowOrder, RowPage, RowWindow } from '../../../model/queries/row-order.ts';
 import { visible } from '../../../model/schema/row-validator.ts';
 import type { RowContext, RowStep, TransactionRows } from '../../../support/backend.ts';
+import { checkChanges, hasDeclaredChecks } from '../../../support/declared-checks.ts';
 import { rowOrderOf } from '../../../support/query-steps.ts';
 import type { QueryOptions } from '../../../support/query-types.ts';
 import { fieldsOf, rowName, type RowChange } from '../../../support/row-changes.ts';
@@ -55,9 +57,22 @@ export class DraftRun {
   /** False if the action has written a row without knowing the row that it replaces. */
   #isUndoable = true;
   #isOver = false;
+  /** The run of the `checks` for its changes. It is apart, because its reads and its failure are not those of the action. */
+  #checking: DraftRun | null = null;
 
   constructor(tables: ReadonlyMap<string, Table>) {
     this.#tables = tables;
+  }
+
+  /** Why the action or one of its checks has failed on the local rows. Null also if they lack the rows to tell. */
+  get warning(): DraftRun['failure'] {
+    const failure = this.failure ?? this.#checking?.failure ?? null;
+    return codeOf(failure?.error) === 'incomplete' ? null : failure;
+  }
+
+  /** Whether it has succeeded, and has changed a collection with `checks`. */
+  get needsChecks(): boolean {
+    return !this.failure && this.#changes.some(({ context }) => hasDeclaredChecks(context));
   }
 
   /** What undo needs; nothing if that is not known completely. */
@@ -87,7 +102,7 @@ export class DraftRun {
     for (const [table, slots] of this.#reads) {
       for (const [slot, value] of slots) if (!isSameValue(table.slot(slot), value)) return false;
     }
-    return this.#queries.areCurrent;
+    return this.#queries.areCurrent && (this.#checking?.isCurrent ?? true);
   }
 
   hasGot(collection: string, id: RowId): boolean {
@@ -131,6 +146,15 @@ export class DraftRun {
       this.failure ??= { error };
     }
     this.#isOver = true;
+  }
+
+  /** Runs the checks of its changes. They only warn, because the local rows may be old, or only a part. Never rejects. */
+  async check(): Promise<void> {
+    const checking = new DraftRun(this.#tables);
+    for (const [table, slots] of this.#writes) checking.#writes.set(table, slots);
+    this.#checking = checking;
+
+    await checking.run(tx => checkChanges(tx, this.#changes));
   }
 
   /** Makes the changes of this run on the present rows, without running the action or checking them. */

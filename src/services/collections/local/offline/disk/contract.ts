@@ -1,5 +1,6 @@
 import type { ViewError } from '../../../../../kit/errors.ts';
 import type { Transaction } from '../../../../../index.ts';
+import type { FailedCheck } from '../../../model/errors.ts';
 
 /* The types between collections and the offline engine, which is loaded on demand. */
 
@@ -47,12 +48,22 @@ export interface PendingAction {
   readonly args: unknown;
   /** When it was called, in ms since the epoch. */
   readonly atMs: number;
+  /**
+   * Set while the action, or a check of its rows, fails on this browser's rows. The action is still sent, and the commit
+   * decides. It has the form of a rejected action's `error`.
+   */
+  readonly localError?: RejectedAction['error'];
 }
 
 /** An action that has failed against the committed data. */
 export interface RejectedAction extends PendingAction {
   /** Has the `name`, `message` and `code` of the error that the action threw. See `OutboxError` for `dependsOn`. */
-  readonly error: Error & { readonly code?: string; readonly dependsOn?: string | null };
+  readonly error: Error & {
+    readonly code?: string;
+    readonly dependsOn?: string | null;
+    /** For `check-failed`. */
+    readonly check?: FailedCheck;
+  };
   /**
    * For an `update`, a `put` or a `delete` that was rejected with `changed`: the fields in which it would replace another
    * person's value. It is empty if only the cascade of a deletion has changed, if this page's copy lacks the row, or if

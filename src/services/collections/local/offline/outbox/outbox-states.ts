@@ -1,6 +1,7 @@
+import { isSameValue } from '../../../../../kit/same-value.ts';
 import { CollectionError } from '../../../model/errors.ts';
 import type { OutboxState, PendingAction, RejectedAction } from '../disk/contract.ts';
-import { errorOf } from '../disk/failures.ts';
+import { errorOf, failureOf } from '../disk/failures.ts';
 import type { Mirror } from './mirror.ts';
 import { idOf, type Action, type Rejection } from '../disk/records.ts';
 import { rowKey, type StoredRow } from '../../../model/index-entry.ts';
@@ -11,6 +12,8 @@ import { isConflict } from './joined-edits.ts';
 /** Builds snapshots of the outbox on demand. What has not changed keeps its identity. */
 export class OutboxStates {
   readonly #pending = new WeakMap<Action, PendingAction>();
+  /** The pending actions whose last run on the local rows has failed. */
+  readonly #failing = new WeakMap<Action, PendingAction>();
   readonly #rejected = new WeakMap<Rejection, RejectedAction>();
   readonly #unknown = new WeakMap<Action, Error>();
   /** The committed row from which the `conflicts` of each rejection were made. */
@@ -22,12 +25,12 @@ export class OutboxStates {
     this.#tables = tables;
   }
 
-  of(
-    { actions, waiting, fresh, rejected }: Mirror,
-    others: Omit<OutboxState, 'pending' | 'rejected'>,
-  ): OutboxState {
+  of(mirror: Mirror, others: Omit<OutboxState, 'pending' | 'rejected'>): OutboxState {
+    const { actions, waiting, fresh, rejected } = mirror;
     const last = this.#last;
-    const pending = [...actions, ...waiting, ...fresh.keys()].map(action => this.#describe(action));
+    const pending = [...actions, ...waiting, ...fresh.keys()].map(action =>
+      this.#describePending(action, mirror),
+    );
     const described = rejected.map(each => this.#describeRejected(each));
     const next: OutboxState = {
       ...others,
@@ -58,6 +61,24 @@ export class OutboxStates {
     };
     this.#pending.set(action, known);
     return known;
+  }
+
+  #describePending(action: Action, mirror: Mirror): PendingAction {
+    const known = this.#failing.get(action);
+    const warning = mirror.warningOf(action);
+    // While the actions run again, some have no run yet.
+    if (!warning && known && !mirror.isSteady) return known;
+    if (!warning) {
+      this.#failing.delete(action);
+      return this.#describe(action);
+    }
+
+    const failure = failureOf(warning.error);
+    if (known && isSameValue(failureOf(known.localError), failure)) return known;
+
+    const described = { ...this.#describe(action), localError: errorOf(failure) };
+    this.#failing.set(action, described);
+    return described;
   }
 
   #describeRejected(rejection: Rejection): RejectedAction {

@@ -45,6 +45,9 @@ export class Overlay {
     else if (!(await within(this.#environment, run.run(work), RUN_MS_MAX))) {
       run.failure = { error: notLocal('what the action waits for') };
     }
+    if (run.needsChecks && hidden.length === 0) {
+      await within(this.#environment, run.check(), RUN_MS_MAX);
+    }
     return run;
   }
 
@@ -135,6 +138,10 @@ export class Overlay {
 
   writtenBy(action: Action): readonly RowChange[] {
     return this.#runs.get(idOf(action))?.written ?? [];
+  }
+
+  warningOf(action: Action): DraftRun['warning'] {
+    return this.#runs.get(idOf(action))?.warning ?? null;
   }
 
   suspectRowsOf(action: Action): void {
