@@ -9,6 +9,7 @@ import { openText, type TextSource } from './decode-text.ts';
 import { FileError } from './file-error.ts';
 import { ImportPlan, type Part } from './import-plan.ts';
 import { jsonRecord, streamJson } from './json-rows.ts';
+import { withMapping } from './mapped-rows.ts';
 import { readerOf, type FileReader } from './older-rows.ts';
 import { checkOptions, type FileContent, type ImportFileOptions } from './options.ts';
 import { Pacer } from './pacer.ts';
@@ -55,7 +56,7 @@ export async function importRows<Row, Input>(
   const plan = new ImportPlan(context, schema.indexes);
   const { row, key } = collection;
   const target = { schema: row, key, validator: context.validator };
-  const reader = readerOf(target, options);
+  const reader = withMapping(readerOf(target, options), options);
   const job = { text, reader, key, options, pacer };
   const format = options.format ?? (await detectFormat(text));
   for await (const [line, fields] of format === 'csv' ? tableRows(job) : jsonRows(job)) {

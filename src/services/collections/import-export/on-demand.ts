@@ -7,7 +7,7 @@ import type { ExportFileOptions, FileContent, ImportFileOptions } from './option
 
 /**
  * Adds the rows of a CSV, JSON Lines or JSON file of up to 100 MiB, and returns their number. All rows are checked
- * before the first is written. Rejects with a `FileError` that names the line. The code loads with the first call.
+ * before the first is written, except by the `checks` in a file that is too large for one transaction. Rejects with a `FileError` that names the line. The code loads with the first call.
  */
 export async function importFile<Row, Input>(
   collection: Collection<Row, Input>,
@@ -33,11 +33,14 @@ export function exportFile<Row, Input>(
 /** The same for one of several collections with different rows. */
 // oxlint-disable-next-line typescript/no-explicit-any -- A collection both takes and returns its rows, so only `any` fits all.
 export function exportFile(collection: Collection<any>, options: ExportFileOptions): Promise<Blob>;
+/** Returns these rows in their order, such as the result of a join. A table has a column for each field that any of them has. */
+export function exportFile(rows: readonly object[], options: ExportFileOptions): Promise<Blob>;
 export async function exportFile<Row, Input>(
-  collection: Collection<Row, Input>,
+  source: Collection<Row, Input> | readonly object[],
   options: ExportFileOptions,
 ): Promise<Blob> {
-  const environment = environmentOfCollection(collection);
+  const environment = environmentOfCollection(source);
+  const own = Array.isArray(source) ? [...source] : source;
   const { exportRows } = await environment.external(imported(import('./export-file.ts')));
-  return exportRows(collection, options);
+  return exportRows(own, options);
 }

@@ -38,6 +38,12 @@ export interface ImportFileOptions extends StoreCallOptions, CellFormats {
   readonly columns?: Readonly<Record<string, string | null>>;
   /** Types and formats by field. They take precedence over the validator's description. */
   readonly fields?: Readonly<Record<string, ColumnType | ColumnOptions>>;
+  /**
+   * Makes a row of each line, for a file that has another shape than the collection. It gets the cells by the names of their
+   * columns: as text, unless `fields` gives the column a type. Its result is read like a line with those columns.
+   */
+  // oxlint-disable-next-line typescript/no-explicit-any -- Only the caller knows the columns of its file.
+  readonly map?: (row: Record<string, any>, line: number) => object | Promise<object>;
   /** Leaves out columns that match no field. By default they are refused. */
   readonly ignoreUnknown?: boolean;
   /** Reads cells that are missing at the end of a line as empty. By default the line is refused. */
@@ -96,7 +102,7 @@ export function checkOptions(options: ImportFileOptions, versionMax: number): vo
   for (const name of ['ignoreUnknown', 'allowShortLines', 'stored'] as const) {
     checks.type(name, options[name] ?? false, 'boolean');
   }
-  checks.optional('function', { onWarning: options.onWarning });
+  checks.optional('function', { onWarning: options.onWarning, map: options.map });
   checks.integer('version', options.version ?? versionMax, [0, versionMax]);
   checkColumn(options);
   for (const field of Object.keys(fields)) checkColumn(columnOptions(options, field));
