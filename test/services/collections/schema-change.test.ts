@@ -5,7 +5,7 @@ import { Random } from '../../../src/simulation/world/random.ts';
 import { describeInLabs } from './labs.ts';
 import { codeOf, messageOf, task, TASK, until } from './tasks.ts';
 import { withRings } from '../../support/world.ts';
-import { allowWarning, expectWarning } from '../../support/warnings.ts';
+import { expectWarning } from '../../support/warnings.ts';
 
 /** The page as it was yesterday, and as it is today. */
 const yesterdays = (ring: PartitionStore) => collection(ring, 'tasks', { row: TASK });
@@ -17,8 +17,6 @@ const todays = (ring: PartitionStore) =>
   });
 
 describeInLabs('a new index', (it, lab) => {
-  allowWarning(/rows of tasks cannot be indexed: slug "same"/);
-
   it('gets all rows, also those that tabs with the former page write meanwhile', async () => {
     const random = new Random(11);
     const former = yesterdays(await lab.openTab());
@@ -81,6 +79,20 @@ describeInLabs('a new index', (it, lab) => {
     await tasks.ready();
     expect((await tasks.where({ slug: 'other' }).all()).map(({ id }) => id)).to.deep.equal(['b']);
     expect(await tasks.where({ slug: 'same' }).count()).to.equal(1);
+  });
+
+  it('reports that to a page that does not call ready', async () => {
+    const former = yesterdays(await lab.openTab());
+    for (const id of ['a', 'b']) await former.put(task(id, { slug: 'same' }));
+
+    const codes: unknown[] = [];
+    const tasks = collection(await lab.openTab(), 'tasks', {
+      unique: { slug: ['slug'] },
+      onError: error => codes.push((error as { code: string }).code),
+    });
+    await tasks.get('a');
+    await until(() => codes.length > 0);
+    expect(codes).to.deep.equal(['duplicate']);
   });
 });
 

@@ -31,6 +31,8 @@ export class IndexUpkeep {
   readonly #warned = new Set<string>();
   #building: Promise<void> | undefined;
   #hasDeclared = false;
+  /** Whether the page has called `ready`, which rejects if an index cannot be built. */
+  #isAwaited = false;
 
   constructor(context: OperationContext) {
     this.#context = context;
@@ -51,7 +53,7 @@ export class IndexUpkeep {
     const schema = await this.#declare(false, read);
     if (isSettled(schema)) return;
     this.build().then(
-      async () => this.#warn(this.#refusal(await this.#context.layout.schema(1))),
+      async () => this.#reportRefusal(await this.#context.layout.schema(1)),
       (error: unknown) =>
         isContended(error) ? onBusy() : reportLasting(this.#context.layout.environment, error),
     );
@@ -59,6 +61,7 @@ export class IndexUpkeep {
 
   async ready(): Promise<void> {
     const { layout } = this.#context;
+    this.#isAwaited = true;
     let schema = await this.#declare(true);
     while (!isSettled(schema)) {
       await this.build();
@@ -162,6 +165,12 @@ export class IndexUpkeep {
     const ids = new Set(gone.map(each => this.#ids.get(each)));
     const reason = schema.dropped?.find(each => each.reason && ids.has(each.id))?.reason;
     return reason && new CollectionError(reason.code, reason.message);
+  }
+
+  /** A page that runs without a unique index that it declares must hear of that. */
+  #reportRefusal(schema: SchemaRecord): void {
+    const refusal = this.#refusal(schema);
+    if (refusal && !this.#isAwaited) this.#context.layout.environment.reportError(refusal);
   }
 
   #warn(error: unknown): void {
