@@ -8,7 +8,7 @@ import { ROOT } from './root.ts';
 export const ORDER: readonly string[] = [
   ...inFolder('core', 'kernel ring routing messaging replication transaction peer'),
   ...inFolder('', 'runtime api index.ts simulation kit elements'),
-  ...inFolder('services', 'files collections objects queues streams management access views'),
+  ...inFolder('services', 'files collections objects queues streams management access views links'),
   ...inFolder('apps', 'drive backup sites cache grants yjs'),
   'src/react',
   'src/vue',
@@ -44,6 +44,7 @@ const PUBLIC = new Set([
   'src/elements/texts/access.ts',
   'src/elements/texts/direction.ts',
   'src/elements/texts/history.ts',
+  'src/elements/texts/links.ts',
   'src/elements/texts/logout.ts',
   'src/elements/texts/outbox.ts',
   'src/elements/texts/translator.ts',

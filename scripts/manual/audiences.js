@@ -43,6 +43,8 @@ export const AUDIENCES = [
       'tabring/time',
       'tabring/views',
       'tabring/views/elements',
+      'tabring/links',
+      'tabring/links/elements',
       'tabring/yjs',
     ],
   },

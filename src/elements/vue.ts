@@ -16,6 +16,7 @@ interface Events {
   'ring-data': never;
   'ring-history': never;
   'ring-invitation': 'forgotten';
+  'ring-links': never;
   'ring-people': never;
   'ring-broadcast': never;
   'ring-watch': never;

@@ -4,6 +4,7 @@ export type { ViewError } from '../kit/errors.ts';
 export { useClient, useGateway, type ClientState, type GatewayState } from './use-access.ts';
 export { useBackup, useDrive, useFiles, useSites, useWebCache } from './use-files.ts';
 export { useGrants } from './use-grants.ts';
+export { useLinks } from './use-links.ts';
 export { useLive } from './use-live.ts';
 export { useManager } from './use-manager.ts';
 export { useObject } from './use-object.ts';

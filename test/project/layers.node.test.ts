@@ -16,7 +16,7 @@ const INNER = [
 
 /** These may import only the kit, and the public entries of those before them. */
 const OUTER = [
-  ...inSource('services', 'files collections objects queues streams management access views'),
+  ...inSource('services', 'files collections objects queues streams management access views links'),
   ...inSource('apps', 'drive backup sites cache grants yjs'),
   'src/react',
   'src/vue',

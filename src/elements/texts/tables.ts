@@ -1,12 +1,14 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { englishTexts } from './english.ts';
 import type { historyTexts } from './history.ts';
+import type { linksTexts } from './links.ts';
 import type { LOGOUT_TEXTS } from './logout.ts';
 import type { SPREAD_TEXTS } from './status.ts';
 import type { viewTexts } from './view.ts';
 
 type OptionalKey =
   | keyof typeof historyTexts
+  | keyof typeof linksTexts
   | keyof typeof LOGOUT_TEXTS
   | keyof typeof SPREAD_TEXTS
   | keyof typeof viewTexts;
@@ -16,7 +18,7 @@ export type ElementText =
   | string
   | ({ readonly other: string } & { readonly [Form in Intl.LDMLPluralRule]?: string });
 
-/** All texts of the elements for end users, in one language. Those of `<ring-history>`, of `<tab-view>`, of a logout and of spread placement are optional. */
+/** All texts of the elements for end users, in one language. Those of `<ring-history>`, of `<ring-links>`, of `<tab-view>`, of a logout and of spread placement are optional. */
 export type Texts = {
   readonly [Key in Exclude<keyof typeof englishTexts, OptionalKey>]: ElementText;
 } & {

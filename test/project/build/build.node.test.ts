@@ -159,6 +159,11 @@ describe('the build', () => {
     expect(files.join(' ')).not.to.match(/chunks\/(ring|peer)-/);
   });
 
+  it("loads no code of a ring or of collections for a person's list of groups", () => {
+    const { files } = importsOf('links.js', 'links-elements.js');
+    expect(files.join(' ')).not.to.match(/chunks\/(ring|peer|collections|offline|qr-code)-/);
+  });
+
   it('defines only the elements of the entries that a page imports', async () => {
     const tagsOf = async (...entries: string[]): Promise<string[]> => {
       const root = join(folder, 'page-of-elements');

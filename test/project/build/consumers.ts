@@ -191,7 +191,7 @@ import type { Tabring } from 'tabring';
 import { type RingView, type TabRing } from 'tabring/elements';
 import type { Collection } from 'tabring/collections';
 import { useRow, useRows } from 'tabring/react';
-${'client/elements collections/elements collections/elements/ring-data collections/elements/ring-history drive/elements elements/simulation management/elements sites/elements streams/elements views/elements'.replaceAll(/\S+/g, "import 'tabring/$&';")}
+${'client/elements collections/elements collections/elements/ring-data collections/elements/ring-history drive/elements elements/simulation links/elements management/elements sites/elements streams/elements views/elements'.replaceAll(/\S+/g, "import 'tabring/$&';")}
 
 /** Fails with the names of the elements that have no JSX type. */
 export const untyped: never[] = [] as Exclude<keyof HTMLElementTagNameMap, keyof JSX.IntrinsicElements>[];
@@ -239,7 +239,7 @@ export const VUE = `
 import type { GlobalComponents } from 'vue';
 import type { Tabring } from 'tabring';
 import { englishTexts, setTexts, type Texts } from 'tabring/elements';
-${'client/elements collections/elements collections/elements/ring-data collections/elements/ring-history drive/elements elements/simulation management/elements sites/elements streams/elements views/elements'.replaceAll(/\S+/g, "import 'tabring/$&';")}
+${'client/elements collections/elements collections/elements/ring-data collections/elements/ring-history drive/elements elements/simulation links/elements management/elements sites/elements streams/elements views/elements'.replaceAll(/\S+/g, "import 'tabring/$&';")}
 
 /** Fails with the names of the elements that have no type. */
 export const untyped: never[] = [] as Exclude<keyof HTMLElementTagNameMap & \`\${string}-\${string}\`, keyof GlobalComponents>[];

@@ -32,6 +32,7 @@ import { meetingsArea, movedPeersArea } from './meetings.ts';
 import { mergeArea } from './merge.ts';
 import { groupKeepersArea, pipesArea, wakingArea } from './messaging.ts';
 import type { Area } from './mutant.ts';
+import { myGroupsArea } from './my-groups.ts';
 import { objectsArea } from './objects.ts';
 import { observersArea } from './observers.ts';
 import { dependenciesArea, offlineArea } from './offline.ts';
@@ -124,6 +125,7 @@ export const AREAS: readonly Area[] = [
   dependenciesArea,
   historyArea,
   readLinksArea,
+  myGroupsArea,
   accessArea,
   attachmentGuardsArea,
   attachmentTransferArea,

@@ -1,0 +1,40 @@
+import { mutantsOf, type Area } from './mutant.ts';
+
+const LINKS = 'src/services/links';
+
+/** The invariants of the class `Links`. */
+export const myGroupsArea: Area = {
+  name: 'my-groups',
+  tests: ['test/services/links/invariants.test.ts'],
+  mutants: mutantsOf({
+    [`${LINKS}/links.ts`]: {
+      'list-ends-a-secret-for-any-error': {
+        source: `return code === 'secret-unknown' ? 'refused' : null;`,
+        replacement: `return 'ended';`,
+        why: 'A timeout ends a link that still works.',
+      },
+      'list-stores-a-secret-after-its-change': {
+        source: `withEntry(list, id, { secrets, tickets: [this.#newTicket()] })`,
+        replacement: `withEntry(list, id, { tickets: [this.#newTicket()] })`,
+        why: 'A crash during a change loses the only working link.',
+      },
+      'list-pairs-without-asking': {
+        source: `if (answer !== true) return false;`,
+        replacement: `void answer;`,
+        why: "A stranger's link takes all groups by being opened.",
+      },
+      'list-erases-unsent-edits': {
+        source: `await this.#data.erase(entry, false);`,
+        replacement: `await this.#data.erase(entry, true);`,
+        why: 'Leaving on one device discards the edits of another.',
+      },
+    },
+    [`${LINKS}/personal-vault.ts`]: {
+      'list-outlasts-a-logout': {
+        source: `    this.#sameAs(start);\n    this.#store.commit`,
+        replacement: `    this.#store.commit`,
+        why: 'An exchange of another tab brings a forgotten list back.',
+      },
+    },
+  }),
+};
