@@ -95,7 +95,7 @@ test('the life of a group, from its first expense to its deletion', async ({ net
     await follow(ann, 'Share');
     await press(ann, 'Delete the group');
     await sees(bob, 'The data has been deleted');
-    await press(bob, 'Forget this group');
+    await press(bob, 'Leave this group');
     await expect(bob.getByRole('heading', { name: 'New group' })).toBeVisible();
     await expect(bob.getByRole('link')).toHaveCount(0);
   });
@@ -186,7 +186,7 @@ test('two people work on the same entries, one of them offline', async ({ net })
   });
 });
 
-test('a pasted link opens a group, and forgetting it reaches the other tab', async ({ net }) => {
+test('a pasted link opens a group, and leaving it reaches the other tab', async ({ net }) => {
   const ann = await open(await net.person({ name: 'Ann' }), '/');
   await ann.getByLabel('Name').fill('Faro');
   await ann.getByLabel('People').fill('Ann, Bob');
@@ -197,16 +197,16 @@ test('a pasted link opens a group, and forgetting it reaches the other tab', asy
   const bobsPhone = await net.person({ name: 'Bob' });
   const bob = await open(bobsPhone, '/');
   await bob.getByLabel('Paste it here').fill('Faro');
-  await press(bob, 'Open the group');
+  await press(bob, 'Open');
   await sees(bob, 'This is not the link of a group.');
   await bob.getByLabel('Paste it here').fill(` ${ann.url()} `);
-  await press(bob, 'Open the group');
+  await press(bob, 'Open');
   await sees(bob, 'Dentist');
 
   const otherTab = await open(bobsPhone, ann.url());
   await sees(otherTab, 'Dentist');
   await follow(bob, 'Share');
-  await press(bob, 'Forget this group');
+  await press(bob, 'Leave this group');
   await expect(bob.getByRole('heading', { name: 'New group' })).toBeVisible();
   await sees(otherTab, 'This group was removed from this device.');
   await expect(otherTab.getByText('Dentist')).toBeHidden();
@@ -231,10 +231,36 @@ test('a read-only link shows the expenses, until it is withdrawn', async ({ net 
   await sees(reader, 'Bob owes Ann €10.00');
   await reader.getByText('Receipt').click();
   await expect(reader.getByAltText('Receipt')).toHaveJSProperty('naturalWidth', 390);
-  await expect(reader.locator('button, input')).toHaveCount(0);
+  await expect(reader.locator('button, input')).toHaveText(['Leave this group']);
 
   await follow(ann, 'Share');
   await press(ann, 'Withdraw the read-only link');
   await sees(reader, 'This link has been withdrawn.');
   await expect(reader.getByText('Museum')).toBeHidden();
+  await follow(reader, '‹ Groups');
+  await expect(reader.getByRole('link')).toHaveText(/Braga\s+Read only\s+Ask for a new link/);
+});
+
+test("a paired phone gets the laptop's groups, and follows a changed link", async ({ net }) => {
+  const laptop = await open(await net.person({ name: 'Ann' }), '/');
+  await laptop.getByLabel('Name').fill('Evora');
+  await laptop.getByLabel('People').fill('Ann, Bob');
+  await press(laptop, 'Create group');
+  await follow(laptop, '‹ Groups');
+  await laptop.getByText('Your other devices').click();
+  await press(laptop, 'Pair another device');
+  const link = await laptop.getByRole('textbox', { name: 'Pairing link' }).inputValue();
+
+  const phone = await open(await net.person({ name: "Ann's phone" }), link);
+  await press(phone, 'Pair this device');
+  await follow(phone, 'Evora');
+  await expect(phone.getByRole('heading', { name: 'Evora' })).toBeVisible();
+  const formerLink = phone.url();
+
+  await follow(laptop, 'Evora');
+  await follow(laptop, 'Share');
+  await press(laptop, 'Change the link');
+  await expect(laptop.getByLabel('Link')).not.toHaveValue(formerLink);
+  await expect(phone).toHaveURL(await laptop.getByLabel('Link').inputValue());
+  await expect(phone.getByRole('heading', { name: 'Evora' })).toBeVisible();
 });

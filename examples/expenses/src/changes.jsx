@@ -1,11 +1,12 @@
 import 'tabring/collections/elements/ring-history'; // oxlint-disable-line import/no-unassigned-import
+import { links } from './db.js';
 import { Field } from './form.jsx';
 import { format } from './money.js';
 
-/** The name under which this browser's edits are listed. Nobody checks it. */
+/** The name under which this person's edits are listed. Nobody checks it. */
 export function Author() {
-  const save = event => localStorage.setItem('author', event.target.value.trim());
-  return <Field label="You are" defaultValue={localStorage.author} onChange={save} />;
+  const save = event => links.setName(event.target.value.trim());
+  return <Field label="You are" defaultValue={links.state.name} onChange={save} />;
 }
 
 // Where this returns undefined, the element lists the changed fields.

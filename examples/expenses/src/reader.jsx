@@ -1,10 +1,11 @@
 import { useEffect, useMemo, useState } from 'react';
 import { Link, useParams } from 'react-router';
 import { collection } from 'tabring/collections';
-import { useLive } from 'tabring/react';
+import { useLinks, useLive } from 'tabring/react';
 import 'tabring/views/elements'; // oxlint-disable-line import/no-unassigned-import
-import { SIGNALING } from './db.js';
+import { links, SIGNALING } from './db.js';
 import { Field, Form, Problem } from './form.jsx';
+import { Leave } from './leave.jsx';
 import { debtsOf, format } from './money.js';
 
 /** For members: makes and withdraws the link with which others can only read. */
@@ -38,23 +39,33 @@ export function ReadLink({ db: { shown } }) {
 export function Reader() {
   const { secret } = useParams();
   const [view, setView] = useState(null);
+  const listed = useLinks(links).groups.find(group => group.secret === secret);
+  function onChange(event) {
+    setView(event.view);
+    links.fail(secret, event.state.error);
+  }
   return (
     <>
       <Link to="/">‹ Groups</Link>
-      <tab-view signaling={SIGNALING} secret={secret} onviewchange={event => setView(event.view)}>
-        {view && <Overview view={view} />}
+      <tab-view signaling={SIGNALING} secret={secret} onviewchange={onChange}>
+        {view && <Overview view={view} secret={secret} />}
       </tab-view>
+      {listed && <Leave id={listed.id} />}
     </>
   );
 }
 
-function Overview({ view }) {
+function Overview({ view, secret }) {
   const info = useMemo(() => collection(view, 'info'), [view]);
   const entries = useMemo(() => collection(view, 'entries', { files: ['photo'] }), [view]);
   const { value } = useLive(view, async tx => ({
     group: await info.in(tx).where({}).first(),
     rows: await entries.in(tx).where({}).orderBy('atMs', 'desc').all(),
   }));
+  const title = value?.group?.name;
+  useEffect(() => {
+    if (title) links.add(view, secret, title);
+  }, [view, title]);
   if (!value?.group) return null;
   const { group, rows } = value;
   return (
