@@ -322,6 +322,25 @@ describe('an offline write', () => {
       expect(outbox(ring).state.rejected).to.deep.equal([]);
     }));
 
+  it('does so also if it is called before its page has read the outbox', () =>
+    Household.withHost(async (household, host) => {
+      await open(host).cards.insert(CARD);
+      const [browser, ring] = await household.open('ann');
+      const first = open(ring, { offline: true });
+      await Promise.all([first.cards.localRows(), first.comments.localRows()]);
+
+      // The second tab's first call fails on the copy. Its edit waits behind that, while the first tab's edit commits.
+      const second = open(await browser.open(), { offline: true });
+      await Promise.allSettled([
+        second.cards.update('missing', { size: 0 }),
+        second.cards.update('a', { size: 2 }),
+        first.cards.update('a', { size: 1 }),
+      ]);
+      await outbox(ring).flush();
+      expect(outbox(ring).state.rejected).to.deep.equal([]);
+      expect(await open(host).cards.get('a')).to.include({ size: 2 });
+    }));
+
   it('does not take as seen what arrives while it waits behind another call', () =>
     Household.withHost(async (household, host) => {
       const bob = open(host);

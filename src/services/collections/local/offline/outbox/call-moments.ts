@@ -3,8 +3,8 @@ import type { Table } from '../copy/table.ts';
 
 /** What the tab had when a write was called. */
 export interface CallMoment {
-  /** See `Meta`. Undefined if the page had not read its outbox yet. */
-  readonly settled: number | undefined;
+  /** See `Meta`. Undefined until the page has read its outbox. */
+  settled: number | undefined;
   /** By their tables and keys: the committed rows that have been replaced since. */
   readonly former: Map<Table, Map<string, StoredRow | undefined>>;
 }
@@ -44,6 +44,11 @@ export class CallMoments {
       if (count > 0) this.#open.set(moment, count);
       else this.#open.delete(moment);
     }
+  }
+
+  /** The page has read its outbox. A call from before the first reading has the rows of that reading, and so its position. */
+  onRead(settled: number): void {
+    for (const moment of this.#open.keys()) moment.settled ??= settled;
   }
 
   /** Called before a table replaces this committed row. */
