@@ -311,8 +311,8 @@ export class Drive extends Resource {
   async emptyTrash(options: EmptyTrashOptions = {}): Promise<number> {
     reportOutsideWrite('drive.emptyTrash');
     return trackWrite(this.files, async () => {
-      const { only, ...call } = this.#begin(options);
-      const isSelected = selectionOf(only);
+      const isSelected = selectionOf(options);
+      const call = this.#begin(options);
 
       await this.#run().upkeep.beforeWrite(call);
       return emptyTrash(this.#tree, isSelected, call);
@@ -360,9 +360,18 @@ function listTrash(rows: readonly Row[]): TrashEntry[] {
   return rows.map(toTrashEntry).sort((a, b) => b.removedAt - a.removedAt);
 }
 
-/** Tells the rows of the trash that the option `only` names. Throws `invalid-argument`. */
-function selectionOf(only: EmptyTrashOptions['only']): (row: Row) => boolean {
-  if (only === undefined) return () => true;
+/**
+ * Tells the rows of the trash that the options select. A selection that is undefined or in the wrong place throws
+ * `invalid-argument`, because it would otherwise delete everything.
+ */
+function selectionOf(options: EmptyTrashOptions): (row: Row) => boolean {
+  checks.object('options', options);
+  if ('id' in options || Symbol.iterator in options) {
+    throw checks.refusal('options', 'an object such as { only: entries }', options);
+  }
+  if (!('only' in options)) return () => true;
+
+  const { only } = options;
   if (!Array.isArray(only) || !only.every(entry => typeof entry?.removedAt === 'number')) {
     throw checks.refusal('only', 'an array of entries of the trash', only);
   }

@@ -73,7 +73,7 @@ export interface WriteOptions extends StoreCallOptions {
 
 /** Options of `Drive.emptyTrash`. */
 export interface EmptyTrashOptions extends StoreCallOptions {
-  /** Deletes only these entries, such as those that a user has seen. One that was restored and removed again stays. */
+  /** Deletes only these entries, such as those that a user has seen. One that was restored and removed again stays. `undefined` is refused. */
   readonly only?: readonly Pick<TrashEntry, 'id' | 'removedAt'>[];
 }
 

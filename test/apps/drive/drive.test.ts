@@ -136,6 +136,17 @@ describe('a drive', () => {
       expect(shown).to.deep.equal(['later', 'again']);
     }));
 
+  it('deletes nothing from the trash if the selection is undefined or in the wrong place', () =>
+    withDrives(1, async ([team]) => {
+      await team.write('thesis', 'text');
+      const entry = await team.remove('thesis');
+
+      for (const options of [{ only: undefined }, [], [entry], entry, entry.id, new Set([entry])]) {
+        expect(await codeOf(team.emptyTrash(options as never))).to.equal('invalid-argument');
+      }
+      expect(await team.trash()).to.have.length(1);
+    }));
+
   it('restores from the trash beside a newer entry, and empties it after 30 days', () =>
     withDrives(2, async ([team], { simulation, rings }) => {
       await team.write('a/n.txt', 'old');
