@@ -8,6 +8,7 @@ import { downloadTests, guardUnload, writesOf } from '../../kit/writes.ts';
 import type { Disk } from './disk/disk.ts';
 import { openDisk } from './disk/open-disk.ts';
 import { FilesError } from './errors.ts';
+import { ownDisks } from './keeping/holds.ts';
 import { Keeping } from './keeping/keeping.ts';
 import type { Location, Transfer } from './keeping/port.ts';
 import { portOf } from './keeping/ring-port.ts';
@@ -103,6 +104,7 @@ export class SharedFiles {
     await formerClosed;
     const disk = settings.disk ?? (await openDisk(ring, { ...settings, onError }));
     this.#disk = disk;
+    ownDisks.set(ring, disk.id);
     onAbort(disk.signal, () => void this.close());
     await this.#takeRestored(disk);
     signal.throwIfAborted();

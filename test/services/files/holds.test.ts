@@ -65,9 +65,7 @@ describe('a plain add', () => {
       await add('named', { pin: 'draft' });
       await bob.free([(await add('freed')).id]);
       await pinAndUnpin(ann, (await add('pinned')).id);
-      await pinAndUnpin(bob, (await add('pinned by Bob')).id);
       await attachAndDelete(ann, await add('attached'));
-      await attachAndDelete(bob, await add('attached by Bob'));
       await ann.pin((await add('in use')).id, 'post');
       expect(await bob.unpinned()).to.deep.equal([]);
 
@@ -75,6 +73,32 @@ describe('a plain add', () => {
       expect(await bob.unpinned()).to.deep.equal([plain]);
       await bob.free([plain.id]);
       expect(await codeOf(ann.status(plain.id))).to.equal('gone');
+    }));
+
+  it('outlasts the pins and attachments of a browser that has only read its id', () =>
+    inClub(async ({ ann, bob, left }) => {
+      const pinned = await ann.add(sample(3_000, 1));
+      const attached = await ann.add(sample(3_000, 2));
+      await pinAndUnpin(bob, pinned.id);
+      await attachAndDelete(bob, attached);
+
+      const ids = { pinned: pinned.id, attached: attached.id };
+      expect(await left(ids)).to.deep.equal(['pinned', 'attached']);
+      expect(await bob.unpinned()).to.have.deep.members([pinned, attached]);
+    }));
+
+  it('is taken over in a later visit of its browser', () =>
+    inClub(async ({ sim, bob, left }) => {
+      const pinned = await bob.add(sample(3_000, 1));
+      const attached = await bob.add(sample(3_000, 2));
+      const plain = await bob.add(sample(3_000, 3));
+
+      const later = await openFiles(await sim.reload(bob.ring), { timing });
+      await pinAndUnpin(later, pinned.id);
+      await attachAndDelete(later, attached);
+
+      const ids = { pinned: pinned.id, attached: attached.id, plain: plain.id };
+      expect(await left(ids)).to.deep.equal(['plain']);
     }));
 
   it('outlasts every other use of equal content, in either order', () =>

@@ -147,7 +147,8 @@ export class Custodian {
       rows.pinUntil(port.time.now() + timing.addedMs, file.pin),
     ]);
 
-    const record = await enterHold(rows, this.#renewed(former, file), file, hadPin);
+    const adding = { disk: this.#context.disk.id, hadPin };
+    const record = await enterHold(rows, this.#renewed(former, file), file, adding);
     const isGuarded = file.bytes === null && isInline(file);
     return isGuarded ? { ...record, isGuarded } : record;
   }

@@ -9,7 +9,8 @@ import type { FileRows } from './rows.ts';
  * hold that is known to be of its own `add`:
  *
  * 1. the hold of this tab's latest `add` of the file, or else
- * 2. the hold that the record names, because no other `add` has been made since the file last had no pin.
+ * 2. the hold that the record names, if this browser has set it. No other `add` has been made since the file last had
+ *    no pin. Another browser may only have read the id from a row that still needs the hold.
  *
  * In doubt a hold stays: it costs room, but ending the wrong one loses a file.
  */
@@ -22,6 +23,9 @@ const REMEMBERED_COUNT_MAX = 10_000;
 
 /** By ring, the hold of this tab's latest `add` of each file. */
 const latestHolds = new WeakMap<object, Recent<FileId, string>>();
+
+/** By ring, the disk of its files, once they have been opened. */
+export const ownDisks = new WeakMap<object, string>();
 
 /** How an `add` keeps its file. With neither field, it only repeats an earlier `add`. */
 export interface Use {
@@ -40,18 +44,18 @@ export function noteAdd(ring: object, id: FileId, { pin, hold }: Use): void {
   else if (pin !== undefined) holds.delete(id);
 }
 
-/** Writes the hold of an `add`, and returns the record to store. `hadPin` is the state before that `add`. */
+/** Writes the hold of an `add` on `disk`, and returns the record to store. `hadPin` is the state before that `add`. */
 export async function enterHold(
   rows: FileRows,
   record: FileRecord,
   { pin, hold }: Use,
-  hadPin: boolean,
+  { disk, hadPin }: { readonly disk: string; readonly hadPin: boolean },
 ): Promise<FileRecord> {
   if (hold === undefined) return pin === undefined ? record : withoutSoleHold(record);
 
-  if (!hadPin || record.soleHold === hold) {
+  if (!hadPin || record.soleHold?.name === hold) {
     rows.putHold(hold);
-    return { ...record, soleHold: hold };
+    return { ...record, soleHold: { name: hold, disk } };
   }
 
   const holds = await rows.holds();
@@ -62,11 +66,15 @@ export async function enterHold(
 
 /** The hold that a new pin of this tab takes over, if there is one. */
 export function holdToTake(ring: object, id: FileId, record: FileRecord): string | undefined {
-  return latestHolds.get(ring)?.get(id) ?? record.soleHold;
+  const latest = latestHolds.get(ring)?.get(id);
+  if (latest !== undefined) return latest;
+
+  const { soleHold } = record;
+  return soleHold?.disk === ownDisks.get(ring) ? soleHold?.name : undefined;
 }
 
 /** Ends a hold, and returns the record to store. Ending it twice does no harm. */
 export function endHold(rows: FileRows, record: FileRecord, hold: string): FileRecord {
   rows.deleteHold(hold);
-  return record.soleHold === hold ? withoutSoleHold(record) : record;
+  return record.soleHold?.name === hold ? withoutSoleHold(record) : record;
 }

@@ -22,8 +22,8 @@ const recordSchema = v.object({
   droppedAt: v.nullable(amountSchema),
   /** The disk that has begun a period of this file while no second clock agreed with its own. */
   unconfirmedBy: v.exactOptional(diskIdSchema),
-  /** The hold of the file's only `add`; see `holds.ts`. */
-  soleHold: v.exactOptional(v.string()),
+  /** The hold of the file's only `add`, and the disk that made that `add`; see `holds.ts`. */
+  soleHold: v.exactOptional(v.object({ name: v.string(), disk: diskIdSchema })),
   /** A small file that a tab with `authorize` has added. Every peer can read the ring, so its bytes stay out of it. */
   isGuarded: v.exactOptional(v.literal(true)),
 });
