@@ -84,4 +84,27 @@ describe('<ring-drive> with a folder of several pages', () => {
     await untilEqual(() => all('[role=status]')[0]!.textContent, 'Deleted 1 item for good.');
     await untilEqual(() => names().join(), 'theirs');
   });
+
+  it('shows whole paths and times in a narrow trash, and cancels its question at Escape', async () => {
+    const path = `Projects/2026/Customers/${'Northwind'.repeat(6)}/contract-final.pdf`;
+    await team.write(path, 'text');
+    await team.remove(path);
+    element.style.inlineSize = '320px';
+    button('Trash')!.click();
+    await untilEqual(() => names()[0], path);
+
+    const [name, time] = [all('tbody bdi')[0]!, all('tbody .time')[0]!];
+    expect(name.scrollWidth).to.be.at.most(name.clientWidth);
+    expect(time.checkVisibility()).to.equal(true);
+
+    button('Empty trash')!.click();
+    await element.updateComplete;
+    button('for good')!.focus();
+    button('for good')!.dispatchEvent(
+      new KeyboardEvent('keydown', { key: 'Escape', bubbles: true }),
+    );
+    await element.updateComplete;
+    expect(button('for good')).to.equal(undefined);
+    expect(element.shadowRoot!.activeElement).to.equal(button('Empty trash'));
+  });
 });

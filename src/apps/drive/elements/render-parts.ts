@@ -143,6 +143,11 @@ function renderEntry(
   </tr>`;
 }
 
+/** A long path wraps, at a slash if possible. It is never cut, because any part may be what tells two entries apart. */
+function renderPath(path: string): TemplateResult {
+  return html`<bdi>${path.split(/(?<=\/)/).map(part => html`${part}<wbr />`)}</bdi>`;
+}
+
 export function renderTrash(
   entries: readonly TrashEntry[],
   undelete: (entry: TrashEntry) => void,
@@ -150,14 +155,14 @@ export function renderTrash(
   const row = (entry: TrashEntry): TemplateResult =>
     html`<tr>
       <td>
-        <span class="name" title=${entry.path}>${icon(entry.kind)}<bdi>${entry.path}</bdi></span>
+        <span class="name">${icon(entry.kind)}${renderPath(entry.path)}</span>
       </td>
       <td class="time">${formatTime(entry.removedAt)}</td>
       <td class="undelete">
         <button aria-label="Restore ${entry.path}" @click=${() => undelete(entry)}>Restore</button>
       </td>
     </tr>`;
-  return html`<table part="list" @keydown=${moveFocus}>
+  return html`<table part="list" class="trash" @keydown=${moveFocus}>
     <thead>
       <tr>
         <th>Name</th>

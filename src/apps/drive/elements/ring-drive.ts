@@ -109,6 +109,7 @@ export class RingDrive extends BaseElement {
     const go = (path: string): void => this.#go(path);
     return html`<div
         class="drive"
+        @keydown=${this.#onKeyDown}
         @dragover=${this.#onDragOver}
         @dragleave=${() => this.#markTarget(undefined)}
         @drop=${(event: DragEvent) => this.#onDrop(drive, event)}
@@ -213,7 +214,7 @@ export class RingDrive extends BaseElement {
         text: `Deleted ${counted(await drive.emptyTrash({ only: asked }), 'item')} for good.`,
       }));
     };
-    return html`<button @click=${toggle}>${isAsking ? 'Keep them' : 'Empty trash'}</button>
+    return html`<button id="ask" @click=${toggle}>${isAsking ? 'Keep them' : 'Empty trash'}</button>
       ${isAsking ? html`<button class="danger" @click=${empty}>Delete ${counted(asked.length, 'item')} for good</button>` : nothing}`;
   }
 
@@ -263,6 +264,16 @@ export class RingDrive extends BaseElement {
       },
     };
     this.dialog = { entry, context };
+  }
+
+  /** Escape cancels the question whether to empty the trash. */
+  #onKeyDown(event: KeyboardEvent): void {
+    if (event.key !== 'Escape' || this.#trash.asked.length === 0) return;
+
+    // A dialog of the page around this element stays open.
+    event.preventDefault();
+    this.renderRoot.querySelector<HTMLElement>('#ask')?.focus();
+    this.#trash.ask([]);
   }
 
   #onDragOver(event: DragEvent): void {

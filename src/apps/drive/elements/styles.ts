@@ -248,6 +248,14 @@ export const listStyles = css`
     inline-size: 6.5rem;
     text-align: end;
   }
+  .trash .name {
+    box-sizing: border-box;
+    padding-block: 0.4rem;
+  }
+  .trash .name bdi {
+    white-space: normal;
+    overflow-wrap: anywhere;
+  }
   td.more button {
     display: grid;
     place-content: center;
@@ -312,17 +320,18 @@ export const listStyles = css`
   }
 
   @container (max-width: 48rem) {
-    .time {
+    /* In the trash, only the time tells entries of one path apart. */
+    table:not(.trash) .time {
       display: none;
     }
   }
 
-  /* Two lines for each file: its name, then its size and status. */
+  /* Two lines for each file: its name, then its size and status, or when it was deleted. */
   @container (max-width: 34rem) {
     thead tr {
       display: flex;
     }
-    thead th:is(.size, .time) {
+    table[part] thead th:is(.size, .time) {
       display: block;
       inline-size: auto;
     }
@@ -349,6 +358,7 @@ export const listStyles = css`
       inline-size: auto;
     }
     td.size,
+    td.time,
     td.safety {
       inline-size: auto;
       margin-block-start: -0.5rem;
@@ -356,6 +366,11 @@ export const listStyles = css`
     }
     td.size {
       padding-inline: 4.6rem 0.25rem;
+    }
+    td.time {
+      grid-column: span 2;
+      padding-inline-start: 2.35rem;
+      white-space: normal;
     }
     [data-folder] :is(.size, .safety) {
       display: none;
