@@ -30,7 +30,7 @@ export async function withOrigin<T>(
     response.writeHead(range ? 206 : 200, {
       'access-control-allow-origin': headers.origin ?? '*',
       'access-control-allow-credentials': 'true',
-      'access-control-expose-headers': 'Vary, Age, Date, ETag',
+      'access-control-expose-headers': 'Vary, Age, Date, ETag, Access-Control-Expose-Headers',
       'accept-ranges': 'bytes',
       'content-length': to - from,
       ...(range && { 'content-range': `bytes ${from}-${to - 1}/${body.length}` }),

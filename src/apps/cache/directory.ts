@@ -1,6 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import * as v from 'valibot';
+import { randomHex } from '../../kit/bytes.ts';
 import { asService } from '../../kit/transactions.ts';
 import type { CallOptions, Tabring, Transaction } from '../../index.ts';
 import { Deferred, onAbort } from '../../kit/waiting.ts';
@@ -8,6 +9,9 @@ import { Deferred, onAbort } from '../../kit/waiting.ts';
 /** The directory has 4,096 keys of at most four entries each, so it cannot fill the ring's store. */
 const BUCKET_DIGITS = 3;
 const BUCKET_ENTRIES_MAX = 4;
+
+/** In the name of a mark, this follows the URL's hash. */
+const MARK = '#';
 
 const TIMES = { bornAt: v.number(), expiresAt: v.number() };
 
@@ -31,6 +35,7 @@ const ENTRY = v.variant('type', [
 const BUCKET = v.array(v.tuple([v.string(), ENTRY]));
 
 export type Entry = v.InferOutput<typeof ENTRY>;
+type Pass = Extract<Entry, { type: 'pass' }>;
 export type Stored = Extract<Entry, { type: 'stored' }>;
 
 /** The first 128 bits of a text's hash. */
@@ -46,32 +51,56 @@ function bucketOf(value: unknown): Map<string, Entry> {
 /**
  * The ring's entry for one URL and one value of `Accept`. The ring sees only a hash of them. `Accept` counts even
  * without `Vary`, because CORS may hide that header.
+ *
+ * All entries of a URL are in one bucket, so that one transaction invalidates them. It leaves a mark with a random name,
+ * by which a request that began earlier sees that its response may be out of date.
  */
 export class Slot {
   readonly #ring: Tabring;
   readonly #key: string;
+  readonly #urlHash: string;
   readonly #hash: string;
+  /** The URL's mark at the first read; null if it had none. */
+  #firstMark: string | null | undefined;
 
   constructor(ring: Tabring, url: string, accept: string | null) {
     this.#ring = ring;
-    const name = accept === null ? url : `${url}\n${accept}`;
-    this.#hash = digestOf(name);
-    this.#key = `cache/${this.#hash.slice(0, BUCKET_DIGITS)}`;
+    this.#urlHash = digestOf(url);
+    this.#hash = accept === null ? this.#urlHash : `${this.#urlHash}/${digestOf(accept)}`;
+    this.#key = `cache/${this.#urlHash.slice(0, BUCKET_DIGITS)}`;
   }
 
   async read(options: CallOptions): Promise<Entry | undefined> {
-    return bucketOf(await this.#ring.get(this.#key, options)).get(this.#hash);
+    const bucket = bucketOf(await this.#ring.get(this.#key, options));
+    if (this.#firstMark === undefined) this.#firstMark = this.#markIn(bucket);
+    return bucket.get(this.#hash);
   }
 
-  /** Replaces the entry atomically, unless `change` returns its argument. Resolves to the resulting entry. */
+  /** Replaces all entries of the URL with a new mark. No response is stored while `pass` lasts. */
+  invalidate(pass: Pass): Promise<void> {
+    const mark = `${this.#urlHash}${MARK}${randomHex(this.#ring.environment, 8)}`;
+    const work = async (tx: Transaction): Promise<void> => {
+      const bucket = bucketOf(await tx.get(this.#key));
+      const others = [...bucket].filter(([name]) => !name.startsWith(this.#urlHash));
+      tx.put(this.#key, [...others, [mark, pass]].slice(-BUCKET_ENTRIES_MAX));
+    };
+    return asService(this.#ring).transaction(work);
+  }
+
+  /**
+   * Replaces the entry atomically, unless `change` returns its argument. Resolves to the resulting entry. `change` also
+   * gets the URL's mark: `changed` if it is another than at the first read, or else its entry.
+   */
   update(
-    change: (former: Entry | undefined) => Entry | undefined,
+    change: (former: Entry | undefined, mark: Entry | 'changed' | undefined) => Entry | undefined,
     options: CallOptions = {},
   ): Promise<Entry | undefined> {
     const work = async (tx: Transaction): Promise<Entry | undefined> => {
       const bucket = bucketOf(await tx.get(this.#key));
       const former = bucket.get(this.#hash);
-      const entry = change(former);
+      const mark = this.#markIn(bucket);
+      const isChanged = mark !== (this.#firstMark ?? null);
+      const entry = change(former, isChanged ? 'changed' : bucket.get(mark ?? ''));
       if (entry === undefined || entry === former) return former;
       bucket.delete(this.#hash);
       tx.put(this.#key, [...bucket.set(this.#hash, entry)].slice(-BUCKET_ENTRIES_MAX));
@@ -92,5 +121,9 @@ export class Slot {
       onAbort(signal, () => result.reach(undefined)),
     ];
     return result.reached.finally(() => stops.forEach(stop => stop()));
+  }
+
+  #markIn(bucket: ReadonlyMap<string, Entry>): string | null {
+    return [...bucket.keys()].find(name => name.startsWith(this.#urlHash + MARK)) ?? null;
   }
 }

@@ -41,8 +41,8 @@ export function freshnessOf(response: Response, requestedAt: number): Freshness 
   if (status !== 200 || redirected) return null;
   if (!vary.every(name => HARMLESS_VARY.has(name.trim()))) return null;
   if (Number(headers.get('content-length')) > BODY_BYTES_MAX) return null;
-  // CORS hides both headers unless the origin exposes them. The response could then be of any age.
-  if (response.type === 'cors' && !headers.has('date') && !headers.has('age')) return null;
+  // Either header can show that the response is old, whatever the other one says.
+  if (!isKnown(response, 'date') || !isKnown(response, 'age')) return null;
   const sentAt = Date.parse(headers.get('date') ?? '');
   const policy = new CachePolicy(
     { headers: {} },
@@ -64,14 +64,19 @@ export function freshnessOf(response: Response, requestedAt: number): Freshness 
 }
 
 /**
- * The browsers that may use a response. Under CORS, a hidden `Vary` looks like a missing one, unless the list of exposed
- * headers is visible too. Such a response is only for browsers that would send the same headers as this one.
+ * Whether a header is visible, or known to be missing. Under CORS, a hidden header looks like a missing one, unless the
+ * list of exposed headers is visible too.
  */
-export function audienceOf({ type, headers }: Response): string {
+function isKnown({ type, headers }: Response, name: string): boolean {
+  if (type !== 'cors' || headers.has(name)) return true;
+
   const exposed = (headers.get('access-control-expose-headers') ?? '').toLowerCase().split(',');
-  const isExposed = exposed.some(name => ['*', 'vary'].includes(name.trim()));
-  const isVaryKnown = type !== 'cors' || headers.has('vary') || isExposed;
-  return isVaryKnown ? EVERYBODY : ownAudience();
+  return exposed.some(each => ['*', name].includes(each.trim()));
+}
+
+/** The browsers that may use a response. If its `Vary` may be hidden, only those that would send the same headers as this one. */
+export function audienceOf(response: Response): string {
+  return isKnown(response, 'vary') ? EVERYBODY : ownAudience();
 }
 
 /** Whether this browser may use an entry. An entry without an audience was never judged. */

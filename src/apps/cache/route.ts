@@ -1,7 +1,8 @@
 import { answerWorker, relay, type WorkerFetchEvent } from '../../services/files/worker/index.ts';
-import { checkPrefixes, isShareable } from './requests.ts';
+import { checkPrefixes, isShareable, isUnder, isUnsafe } from './requests.ts';
 
 const TOPIC = 'cache';
+const CHANGE_TOPIC = 'cache.change';
 
 /** A page that is still loading has no cache yet, and its requests should not wait for one. */
 const ACCEPT_MS = 300;
@@ -11,10 +12,27 @@ const ACCEPT_MS = 300;
  * Returns whether it responds. Without such a tab, the request goes to the origin.
  */
 export function respondFromCache(event: WorkerFetchEvent, prefixes: readonly string[]): boolean {
-  if (!isShareable(event.request, checkPrefixes(prefixes))) return false;
+  const { request } = event;
+  const checked = checkPrefixes(prefixes);
+
+  // `no-cache` does not count here, because the cache itself asks the origin with it.
+  const isOutdating = isUnsafe(request) || request.cache === 'reload';
+  if (isOutdating && isUnder(checked, request.url)) {
+    event.waitUntil(relay(event, { topic: CHANGE_TOPIC }));
+  }
+  if (!isShareable(request, checked)) return false;
+
   const relayed = relay(event, { topic: TOPIC, acceptMs: ACCEPT_MS });
-  event.respondWith(relayed.then(response => response ?? fetch(event.request)));
+  event.respondWith(relayed.then(response => response ?? fetch(request)));
   return true;
+}
+
+/** Calls back with the URL of each request that the worker has seen, and that makes stored responses out of date. Returns a function that stops it. */
+export function answerChanges(invalidate: (url: string) => Promise<void>): () => void {
+  return answerWorker(CHANGE_TOPIC, async ({ url }) => {
+    await invalidate(url);
+    return { status: 204, headers: {}, body: null };
+  });
 }
 
 /** The tab's side of `respondFromCache`. Returns a function that stops it. */

@@ -2,6 +2,7 @@ import type { Files } from '../../services/files/index.ts';
 import type { Environment, PeerId } from '../../index.ts';
 import { codeOf } from '../../kit/errors.ts';
 import type { Reporter } from '../../kit/listeners.ts';
+import { Recent } from '../../kit/recent.ts';
 import { Semaphore } from '../../kit/semaphore.ts';
 import { sharedTime, type SharedTime } from '../../kit/time/index.ts';
 import { sleep, unlessAborted, withSignals } from '../../kit/waiting.ts';
@@ -33,10 +34,21 @@ const CROWD_FACTOR = 5;
 const CLAIMING_COUNT_MAX = 3;
 
 /** How long a URL whose response was not shared is left to the origin. */
-const PASS_MS = 10_000;
+export const PASS_MS = 10_000;
 
 /** Readers enter themselves as holders at a random time within this period, so that their transactions seldom conflict. */
 const HOLDER_DELAY_MS_MAX = 10_000;
+
+const OUTDATED_COUNT_MAX = 10_000;
+
+/** An invalidation that has not committed. */
+interface Invalidation {
+  readonly passMs: number;
+  hasFailed: boolean;
+}
+
+/** By ring and URL, because the caches of a ring share their responses. */
+const invalidations = new WeakMap<object, Recent<string, Invalidation>>();
 
 /** Counters of one cache. Requests that may not be shared are not counted. */
 export interface CacheMetrics {
@@ -75,6 +87,7 @@ export class SharedCache {
   readonly #patience: Patience;
   readonly #settings: CacheSettings;
   readonly #claiming: Semaphore;
+  readonly #invalidations: Recent<string, Invalidation>;
 
   constructor(files: Files, settings: CacheSettings) {
     this.#files = files;
@@ -83,21 +96,54 @@ export class SharedCache {
     this.#patience = new Patience(files);
     this.#settings = settings;
     this.#claiming = new Semaphore(CLAIMING_COUNT_MAX, () => this.#environment.random());
+    this.#invalidations = invalidations.get(files.ring) ?? new Recent(OUTDATED_COUNT_MAX);
+    invalidations.set(files.ring, this.#invalidations);
   }
 
   async get(given: Omit<Wanted, 'token'>): Promise<Response> {
     const wanted = {
       ...given,
-      url: given.url.replace(/#.*/s, ''),
+      url: withoutFragment(given.url),
       token: this.#environment.random(),
     };
     const slot = new Slot(this.#files.ring, wanted.url, wanted.accept);
+
+    const pending = this.#invalidations.get(wanted.url);
+    if (pending?.hasFailed) void this.#invalidate(wanted.url, pending.passMs);
+    if (pending) return this.#fromOrigin(slot, wanted);
+
     const shared = await withSignals([wanted.signal, this.#settings.closed], signal =>
       this.#share(slot, { ...wanted, signal }).catch((error: unknown) =>
         signal.aborted ? null : this.#onFailure(error),
       ),
     );
     return shared ?? this.#fromOrigin(slot, wanted);
+  }
+
+  /**
+   * Ends the stored responses of a URL: in this tab at once, and for the others when the ring answers. None is stored for
+   * `passMs`. Never rejects, and waits only while the ring makes progress.
+   */
+  async invalidate(url: string, signal: AbortSignal, passMs = 0): Promise<void> {
+    const committed = this.#invalidate(withoutFragment(url), passMs);
+    const periodMs = CROWD_FACTOR * this.#settings.patienceMs;
+    await this.#patience
+      .run(periodMs, signal, own => unlessAborted(committed, own))
+      .catch(() => {}); // The invalidation goes on, and counts its own failure.
+  }
+
+  async #invalidate(url: string, passMs: number): Promise<void> {
+    const invalidation: Invalidation = { passMs, hasFailed: false };
+    this.#invalidations.set(url, invalidation);
+
+    try {
+      const slot = new Slot(this.#files.ring, url, null);
+      await slot.invalidate({ type: 'pass', ...this.#lasting(passMs) });
+      if (this.#invalidations.get(url) === invalidation) this.#invalidations.delete(url);
+    } catch (error) {
+      invalidation.hasFailed = true;
+      this.#onFailure(error);
+    }
   }
 
   /** Resolves to null if this request must ask the origin. */
@@ -173,14 +219,18 @@ export class SharedCache {
       return response;
     } finally {
       const entering = response
-        ? this.#store(slot, response, requestedAt)
+        ? this.#store(slot, response, { requestedAt, token })
         : this.#withdraw(slot, token);
       entering.catch((error: unknown) => this.#onFailure(error));
     }
   }
 
   /** Enters the response, or else that there is none to share: that ends the wait of others. */
-  async #store(slot: Slot, response: Response, requestedAt: number | null): Promise<void> {
+  async #store(
+    slot: Slot,
+    response: Response,
+    { requestedAt, token }: { readonly requestedAt: number | null; readonly token: number },
+  ): Promise<void> {
     const freshness = requestedAt === null ? null : freshnessOf(response, requestedAt);
     const body = freshness && response.clone().body;
     const added =
@@ -188,7 +238,11 @@ export class SharedCache {
       (await this.#files
         .add(body.pipeThrough(atMost(BODY_BYTES_MAX)), { cache: true })
         .catch(() => void this.metrics.failures++)); // The caller's copy of the body reports a broken transfer.
-    await slot.update(former => {
+    await slot.update((former, mark) => {
+      // The origin may have answered before the resource changed.
+      const isOutdated = mark === 'changed' || isWithin(mark, requestedAt);
+      if (isOutdated) return this.#withoutClaim(former, token);
+
       if (!added) {
         // Only a successful response that may not be shared ends a stored one.
         const isKept =
@@ -213,11 +267,12 @@ export class SharedCache {
 
   /** Ends the claim of a request that has failed or was aborted. */
   async #withdraw(slot: Slot, token: number): Promise<void> {
-    await slot.update(former =>
-      former?.type === 'claim' && former.token === token
-        ? { type: 'pass', ...this.#lasting(0) }
-        : former,
-    );
+    await slot.update(former => this.#withoutClaim(former, token));
+  }
+
+  #withoutClaim(entry: Entry | undefined, token: number): Entry | undefined {
+    const isOwn = entry?.type === 'claim' && entry.token === token;
+    return isOwn ? { type: 'pass', ...this.#lasting(0) } : entry;
   }
 
   async #enterLater(slot: Slot, id: string): Promise<void> {
@@ -248,6 +303,16 @@ export class SharedCache {
     if (codeOf(error) === undefined) this.#settings.reporter.reportError(error);
     return null;
   }
+}
+
+function withoutFragment(url: string): string {
+  return url.replace(/#.*/s, '');
+}
+
+/** Whether a request was made while a mark's pass lasted. A pass of no length holds none, whatever the clocks say. */
+function isWithin(mark: Entry | undefined, requestedAt: number | null): boolean {
+  if (mark === undefined || requestedAt === null) return false;
+  return mark.expiresAt > mark.bornAt && isFresh(mark, requestedAt);
 }
 
 function atMost(bytesMax: number): TransformStream<Uint8Array, Uint8Array> {

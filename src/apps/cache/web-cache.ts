@@ -3,9 +3,9 @@ import { reporterOf } from '../../kit/listeners.ts';
 import { onAbort } from '../../kit/waiting.ts';
 import type { Files } from '../../services/files/index.ts';
 import { checks } from './errors.ts';
-import { acceptOf, checkPrefixes, isShareable } from './requests.ts';
-import { answerRoute } from './route.ts';
-import { SharedCache, type CacheMetrics } from './shared-cache.ts';
+import { acceptOf, checkPrefixes, isShareable, isUnder, outdatedBy } from './requests.ts';
+import { answerChanges, answerRoute } from './route.ts';
+import { PASS_MS, SharedCache, type CacheMetrics } from './shared-cache.ts';
 
 /** Options of `webCache`. */
 export interface WebCacheOptions {
@@ -40,23 +40,41 @@ export function webCache(files: Files, options: WebCacheOptions): CachedFetch {
   const closed = controller.signal;
   const reporter = reporterOf(ring.environment, onError);
   const cache = new SharedCache(files, { patienceMs, fetch: fetchOrigin, reporter, closed });
+
+  const passOn = async (request: Request): Promise<Response> => {
+    let response: Response | undefined;
+    try {
+      response = await fetchOrigin(request);
+      return response;
+    } finally {
+      const urls = outdatedBy(request, response).filter(url => isUnder(prefixes, url));
+      await Promise.all(urls.map(url => cache.invalidate(url, request.signal)));
+    }
+  };
+
   const cachedFetch = async (input: RequestInfo | URL, init?: RequestInit): Promise<Response> => {
     const request = new Request(input, init);
-    if (closed.aborted || !isShareable(request, prefixes)) return fetchOrigin(request);
+    if (closed.aborted) return fetchOrigin(request);
+    if (!isShareable(request, prefixes)) return passOn(request);
+
     const { url, integrity, signal } = request;
     return cache.get({ url, accept: acceptOf(request), integrity, signal });
   };
+
   const stopAnswering = answerRoute((url, init) => {
     // A URL outside this tab's prefixes must not come back through the service worker.
-    const isOwn = prefixes.some(prefix => url.startsWith(prefix));
+    const isOwn = isUnder(prefixes, url);
     return cachedFetch(url, {
       ...init,
       credentials: 'omit',
       cache: isOwn ? 'default' : 'no-cache',
     });
   });
+  // The worker reports a request as it begins, so a response of the next moments may still be the old one.
+  const stopFollowing = answerChanges(url => cache.invalidate(url, closed, PASS_MS));
+
   const close = (): Closing => closing(reporter, controller.abort());
-  for (const stop of [stopAnswering, onLeave(ring, close)]) onAbort(closed, stop);
+  for (const stop of [stopAnswering, stopFollowing, onLeave(ring, close)]) onAbort(closed, stop);
   const metrics = (): CacheMetrics => ({ ...cache.metrics });
   return Object.assign(cachedFetch, { metrics, close, [asyncDispose]: close });
 }

@@ -9,6 +9,10 @@ import { restoredStubs } from '../../support/stubs.ts';
 
 const PREFIX = 'https://origin.invalid/public/';
 const PUBLIC = { 'content-type': 'text/plain', 'cache-control': 'max-age=60' };
+const EXPOSED = 'access-control-expose-headers';
+
+/** Later than every simulated time, so it adds no age. */
+const DATE = 'Fri, 01 Jan 2100 00:00:00 GMT';
 
 interface Caches {
   readonly caches: readonly CachedFetch[];
@@ -104,7 +108,7 @@ describe('the web cache (simulated)', () => {
       const [cache] = cachesOf(world).caches;
       await text(world, cache!);
       const inits: RequestInit[] = [
-        ...([{ method: 'POST' }, { credentials: 'include' }, { cache: 'reload' }] as const),
+        ...([{ method: 'HEAD' }, { credentials: 'include' }, { cache: 'no-store' }] as const),
         ...['authorization', 'range', 'accept-language'].map(name => ({
           headers: { [name]: 'x' },
         })),
@@ -118,6 +122,65 @@ describe('the web cache (simulated)', () => {
       await cache!.close();
       expect(await text(world, cache!), 'after close').to.not.equal('1');
       expect(() => webCache(world.files[0]!, { prefixes: ['data:,'] })).to.throw(CacheError);
+    }));
+
+  for (const init of [
+    { method: 'POST' },
+    { method: 'DELETE', credentials: 'include' },
+    { cache: 'reload' },
+    { cache: 'no-cache' },
+  ] as const) {
+    it(`uses no earlier response after ${JSON.stringify(init)}, in any browser and for any \`Accept\``, () =>
+      simulateFiles(2, async world => {
+        const [a, b] = cachesOf(world).caches;
+        const csv = { headers: { accept: 'text/csv' } };
+        expect([await text(world, a!), await text(world, a!, csv)]).to.deep.equal(['1', '2']);
+
+        await a!(`${PREFIX}a#fragment`, init);
+        expect([await text(world, b!), await text(world, b!, csv)]).to.deep.equal(['4', '5']);
+        expect([await text(world, a!), await text(world, a!, csv)]).to.deep.equal(['4', '5']);
+      }));
+  }
+
+  it('does not store a response that a change has overtaken', () =>
+    simulateFiles(2, async world => {
+      const slow: typeof fetch = async () => {
+        await world.simulation.sleep(2_000);
+        return new Response('old', { headers: PUBLIC });
+      };
+      const reading = text(world, webCache(world.files[0]!, { prefixes: [PREFIX], fetch: slow }));
+      await world.simulation.sleep(1_000);
+
+      const [a, b] = cachesOf(world).caches;
+      await b!(`${PREFIX}a`, { method: 'PUT' });
+      expect(await reading).to.equal('old');
+      expect([await text(world, a!), await text(world, b!)]).to.deep.equal(['2', '2']);
+    }));
+
+  it('ends the responses of the URL that a change names as its location', () =>
+    simulateFiles(1, async world => {
+      const [cache] = cachesOf(world, { ...PUBLIC, location: 'public/a' }).caches;
+      await text(world, cache!);
+      await cache!(new URL('../edit', PREFIX), { method: 'POST' });
+      expect(await text(world, cache!)).to.equal('3');
+    }));
+
+  it('answers a change while the ring is unreachable, and uses no earlier response afterwards', () =>
+    simulateFiles(4, async world => {
+      const { simulation, rings } = world;
+      const [a, b] = cachesOf(world).caches;
+      await text(world, a!);
+
+      simulation.partition([[simulation.tabOf(rings[0]!).id]]);
+      const startMs = rings[0]!.environment.now();
+      await a!(`${PREFIX}a`, { method: 'POST' });
+      expect(rings[0]!.environment.now() - startMs).to.be.below(4_000);
+
+      await simulation.sleep(35_000);
+      simulation.heal();
+      await simulation.sleep(15_000);
+      expect(await text(world, a!)).to.equal('3');
+      expect(await text(world, b!)).to.not.equal('1');
     }));
 
   it('passes `Accept` on, and shares a response only among requests with the same value', () =>
@@ -146,9 +209,13 @@ describe('the web cache (simulated)', () => {
   for (const [name, visible, sharing] of [
     ['nothing', {}, ['1', '2', '3']],
     ['`Vary`, but no age', { vary: 'Origin' }, ['1', '2', '3']],
-    ['its age, and perhaps not `Vary`', { age: '0' }, ['1', '1', '2']],
-    ['its age and `Vary`', { age: '0', vary: 'Origin' }, ['1', '1', '1']],
-    ['all headers', { age: '0', 'access-control-expose-headers': '*' }, ['1', '1', '1']],
+    ['`Age`, and perhaps not `Date`', { age: '0', vary: 'Origin' }, ['1', '2', '3']],
+    ['`Date`, and perhaps not `Age`', { date: DATE, vary: 'Origin' }, ['1', '2', '3']],
+    ['a list without `Age`', { date: DATE, [EXPOSED]: `Date, ${EXPOSED}` }, ['1', '2', '3']],
+    ['its age, and perhaps not `Vary`', { age: '0', date: DATE }, ['1', '1', '2']],
+    ['its age and `Vary`', { age: '0', date: DATE, vary: 'Origin' }, ['1', '1', '1']],
+    ['a list of all three', { [EXPOSED]: `Vary, Age, Date, ${EXPOSED}` }, ['1', '1', '1']],
+    ['all headers', { [EXPOSED]: '*' }, ['1', '1', '1']],
   ] as const) {
     it(`shares what it can judge if another origin exposes ${name}`, () =>
       simulateFiles(3, async world => {

@@ -126,6 +126,13 @@ export function testCache(shared: World): void {
           }
         }
         assert.deepEqual(origin.requests.slice(3), ['/table', '/table']);
+
+        const change = async (url: string): Promise<void> => {
+          await fetch(`${url}table`, { method: 'POST' });
+          await fetch(`${url}table`, { headers: { accept: 'text/csv' } });
+        };
+        await shared.viewer.evaluate(change, origin.url);
+        assert.deepEqual(origin.requests.slice(5), ['/table', '/table'], 'after a POST');
       },
     );
   });
