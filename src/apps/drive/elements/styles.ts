@@ -250,7 +250,7 @@ export const listStyles = css`
   }
   .trash .name {
     box-sizing: border-box;
-    padding-block: 0.4rem;
+    padding-block: 0.6rem;
   }
   .trash .name bdi {
     white-space: normal;
@@ -321,7 +321,7 @@ export const listStyles = css`
 
   @container (max-width: 48rem) {
     /* In the trash, only the time tells entries of one path apart. */
-    table:not(.trash) .time {
+    :where(table:not(.trash)) .time {
       display: none;
     }
   }
@@ -331,7 +331,7 @@ export const listStyles = css`
     thead tr {
       display: flex;
     }
-    table[part] thead th:is(.size, .time) {
+    thead th:is(.size, .time) {
       display: block;
       inline-size: auto;
     }
