@@ -57,7 +57,7 @@ export async function openMarks(
 
 /** Throws unless this is the name of a network. */
 export function checkMarkedName(name: string): string {
-  if (v.safeParse(networkName, name).success) return name;
+  if (v.is(networkName, name)) return name;
   throw new Error(`always-on must be a network name of 1 to 128 characters, got "${name}"`);
 }
 

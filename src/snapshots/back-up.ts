@@ -1,12 +1,11 @@
 import { aborted } from '../api/calls/give-up.ts';
-import { lineageIdOf } from '../core/replication/lineage/lineage-tag.ts';
 import { ProblemEvent } from '../api/problem-event.ts';
 import type { RingParts } from '../api/ring-parts.ts';
 import { partsOfRings, type Tabring } from '../api/tabring.ts';
 import { TabringError } from '../core/kernel/errors.ts';
 import { assert } from '../core/kernel/machine.ts';
 import { RELEASE } from '../core/kernel/release.ts';
-import { lineageOf, nameOf } from '../core/replication/lineage/lineage-tag.ts';
+import { lineageIdOf, lineageOf, nameOf } from '../core/replication/lineage/lineage-tag.ts';
 import { outboxFlushes } from '../kit/outboxes.ts';
 import { Deferred, onAbort, withTimeout } from '../kit/waiting.ts';
 import type { Files } from '../services/files/types.ts';

@@ -1,9 +1,8 @@
-import { lineageIdOf } from '../core/replication/lineage/lineage-tag.ts';
 import { RELEASE } from '../core/kernel/release.ts';
 import { parsePlace, PLACE_KEY } from '../core/peer/place.ts';
 import { readRecords } from '../core/peer/records.ts';
 import { ItemTable } from '../core/replication/content/item-table.ts';
-import { lineageOf } from '../core/replication/lineage/lineage-tag.ts';
+import { lineageIdOf, lineageOf } from '../core/replication/lineage/lineage-tag.ts';
 import { CopyStore } from '../core/replication/standby/copy-store.ts';
 import { Placement } from '../core/replication/views/placement.ts';
 import { readStoreFile } from '../runtime/store/store-file.ts';

@@ -45,7 +45,7 @@ describe('ContactFinder', () => {
       idleClock: { now: () => 0, after },
       random: () => 0.5,
       ended: ended.signal,
-      own: () => ({ peer }),
+      own: () => ({ peer, isLinkedTo: () => false }),
       onOtherRing: () => void restarts.push(keeper.isAboutToContinue),
     } as unknown as ContactFinderOptions).overAlone();
     expect(restarts).to.deep.equal([false]);

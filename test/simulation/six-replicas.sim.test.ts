@@ -46,7 +46,7 @@ const STORMS: Record<string, (seed: number) => Report | Promise<Report>> = {
 };
 
 /** The storms that depend most on the placement of replicas. The others are long. */
-const SHORT = ['transactions', 'snapshots', 'merges', 'vault', 'mishaps'];
+const SHORT = new Set(['transactions', 'snapshots', 'merges', 'vault', 'mishaps']);
 
 describe('six replicas', function () {
   this.timeout(600_000);
@@ -58,7 +58,7 @@ describe('six replicas', function () {
   });
 
   for (const [name, run] of Object.entries(STORMS)) {
-    const declare = SHORT.includes(name) ? it : long(it);
+    const declare = SHORT.has(name) ? it : long(it);
     declare(`pass the storm of ${name} (seed ${SIX_REPLICAS_SEED})`, async () => {
       const { violations } = await run(SIX_REPLICAS_SEED);
       expect(violations).to.deep.equal([]);

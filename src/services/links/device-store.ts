@@ -77,14 +77,14 @@ export class DeviceStore {
   }
 
   /** Like `update`, but throws `store-failed` unless the result is stored. */
-  commit(change: (device: Device) => Partial<Device>): void {
+  persist(change: (device: Device) => Partial<Device>): void {
     this.update(change);
     if (this.error) throw this.error;
   }
 
   /** Replaces the record by that of a new person. Throws `store-failed`. */
   clear(): void {
-    this.commit(() => this.#newDevice());
+    this.persist(() => this.#newDevice());
   }
 
   #withKnown(stored: Device | undefined): Device {

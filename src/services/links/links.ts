@@ -245,7 +245,7 @@ export class Links extends Resource {
     let proposed: string | undefined;
     const onSecret = (secret: string): void => {
       proposed = secret;
-      this.#store.commit(({ list }) => {
+      this.#store.persist(({ list }) => {
         const secrets = [{ secret, stage: 'proposed' as const, atMs: this.#nextMs(list, id) }];
         return { list: withEntry(list, id, { secrets, tickets: [this.#newTicket()] }) };
       });
@@ -306,7 +306,7 @@ export class Links extends Resource {
       found.push({ secret, title, id: await this.#idOf(secret) });
     }
 
-    this.#store.commit(device => {
+    this.#store.persist(device => {
       let { list } = device;
       for (const { id, secret, title } of found) {
         // The time 0 loses against each title and secret that the list has got by `add`.

@@ -140,7 +140,7 @@ export class PersonalVault {
     });
 
     this.#sameAs(start);
-    this.#store.commit(device => {
+    this.#store.persist(device => {
       const list = merge(device.list, merged.list);
       const isBehind = !isSame(withoutLeft(list), merged.list);
       return { list, pairing: { code, holders: merged.holders, isBehind } };

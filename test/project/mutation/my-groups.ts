@@ -31,8 +31,8 @@ export const myGroupsArea: Area = {
     },
     [`${LINKS}/personal-vault.ts`]: {
       'list-outlasts-a-logout': {
-        source: `    this.#sameAs(start);\n    this.#store.commit`,
-        replacement: `    this.#store.commit`,
+        source: `    this.#sameAs(start);\n    this.#store.persist`,
+        replacement: `    this.#store.persist`,
         why: 'An exchange of another tab brings a forgotten list back.',
       },
     },

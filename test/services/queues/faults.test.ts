@@ -11,7 +11,6 @@ import {
   drained,
   forever,
   ignore,
-  JOIN,
   range,
   until,
   withTabs,

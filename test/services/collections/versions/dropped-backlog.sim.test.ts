@@ -28,7 +28,7 @@ describe('a page that is three versions behind', () => {
         const deploy = async (version: number): Promise<void> => {
           const page = open(latest, version);
           await page.ready();
-          page.close();
+          await page.close();
         };
         for (const version of moment === 'before' ? [2, 3, 4] : [2, 3]) await deploy(version);
         await writer.insertAll(Array.from({ length: 70 }, (_, id) => ({ id, cents: id })));
