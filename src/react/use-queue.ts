@@ -21,9 +21,11 @@ export function useQueue<T = Value>(
   options: QueueOptions = {},
 ): Queue<T> | null {
   const openRing = useRingEnd(ring) ? null : ring;
+  const latest = useLatest(options);
+  const onError = options.onError && ((error: unknown) => latest.current.onError?.(error));
   return useMemo(
-    () => openRing && queue<T>(openRing, name, options),
-    [openRing, name, JSON.stringify(options)],
+    () => openRing && queue<T>(openRing, name, { ...options, ...(onError && { onError }) }),
+    [openRing, name, JSON.stringify(options), !onError],
   );
 }
 

@@ -56,6 +56,7 @@ export function checkQueueOptions(options: QueueOptions): void {
   checks.integer('capacity', capacity, [CAPACITY_BYTES_MIN, CAPACITY_BYTES_MAX]);
   checks.integer('attempts', attempts, [1, 1_000]);
   checks.number('retryDelayMs', retryDelayMs, [0, 3_600_000]);
+  checks.optional('function', { onError: options.onError });
 }
 
 /** Checks and copies a message, so that later changes by the caller have no effect. */

@@ -145,7 +145,7 @@ export class RingQueue implements Queue {
     checks.type('handler', handler, 'function');
     checkCall(options);
     const ring = this.#ring;
-    const { onFailure, onError = error => ring.environment.reportError(error) } = options;
+    const { onFailure, onError = this.#options.onError } = options;
     checks.optional('function', { onFailure, onError });
     const settings: Settings = {
       ring,
@@ -160,7 +160,7 @@ export class RingQueue implements Queue {
       trials: new Semaphore(1),
       merged: new Set(),
       onFailure: onFailure ? guarded(ring.environment, onFailure) : null,
-      onError: guarded(ring.environment, onError),
+      onError: guarded(ring.environment, onError ?? (error => ring.environment.reportError(error))),
     };
     return QueueConsumer.open(settings, handler, options.signal);
   }

@@ -14,6 +14,8 @@ export interface QueueOptions {
   readonly attempts?: number;
   /** Wait after the first failed attempt. It doubles with each further one. Default 1,000. */
   readonly retryDelayMs?: number;
+  /** The `onError` of the consumers that have none of their own. Default: a background error. */
+  readonly onError?: (error: unknown) => void;
 }
 
 /** Options of one message. */
@@ -84,7 +86,7 @@ export interface ConsumeOptions<T = Value> {
   readonly signal?: AbortSignal;
   /** Called after each failed attempt. Without it, `onError` gets `dead-letter` for each message that is given up. */
   readonly onFailure?: (error: unknown, message: Message<T>) => void;
-  /** Hears of dead letters, of slow handlers, and that the consumer or one of its lanes cannot go on. Default: a background error. */
+  /** Hears of dead letters, of slow handlers, and that the consumer or one of its lanes cannot go on. Default: that of the queue. */
   readonly onError?: (error: unknown) => void;
 }
 

@@ -43,6 +43,23 @@ describe('dead letters', () => {
       expect(reports[0]).to.include({ code: 'dead-letter', cause: outage });
     }));
 
+  it("go to the queue's onError, unless the consumer has its own", () =>
+    withTabs(1, async ([ring], sim) => {
+      const heard: string[] = [];
+      const jobs = queue(ring, 'jobs', { attempts: 1, onError: () => heard.push('queue') });
+      const fail = (): Promise<never> => Promise.reject(new Error('broken'));
+
+      for (const options of [{}, { onError: () => heard.push('consumer') }]) {
+        const consumer = jobs.work(fail, options);
+        await jobs.send(0);
+        await drained(sim, jobs);
+        await consumer.stop();
+      }
+
+      expect(heard).to.deep.equal(['queue', 'consumer']);
+      expect(() => queue(ring, 'jobs', { onError: 1 as never })).to.throw('onError');
+    }));
+
   it('are all retried once by two tabs, through a lane that is smaller than they are', () =>
     withTabs(2, async ([a, b], sim) => {
       const jobs = queue<[number, string]>(a, 'jobs', { attempts: 1, capacity: 65_536 });

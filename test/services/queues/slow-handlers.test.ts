@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { queue, type WorkContext } from '../../../src/services/queues/index.ts';
-import { codeOf, drained, forever, ignore, range, until, withTabs } from './world.ts';
+import type { Simulation } from '../../../src/simulation/index.ts';
+import { codeOf, drained, forever, ignore, range, until, withTabs, type Rings } from './world.ts';
 
 describe('a handler that outlasts its timeout', () => {
   for (const kind of ['work', 'transact'] as const) {
@@ -84,6 +85,105 @@ describe('a handler that outlasts its timeout', () => {
         'the handler did not finish within 1000 ms',
       ]);
     }));
+});
+
+describe('a transact handler whose reads keep changing', () => {
+  for (const [handlerMs, options] of [
+    [7_000, {}],
+    [12_000, {}],
+    [7_000, { timeoutMs: 30_000 }],
+  ] as const) {
+    it(`lets other messages pass, and ends as a dead letter (${handlerMs} ms, ${JSON.stringify(options)})`, () =>
+      withTabs(1, async ([ring], sim) => {
+        const jobs = queue<number>(ring, 'jobs');
+        const reports: Error[] = [];
+        jobs.transact(
+          async ({ body }, tx) => {
+            const counter = (await tx.get('counter')) ?? 0;
+            await sim.sleep(body);
+            tx.put(`report/${body}`, counter);
+          },
+          { ...options, onError: error => reports.push(error as Error) },
+        );
+        await jobs.send(handlerMs);
+        await jobs.send(0);
+
+        for (const i of range(400)) {
+          await ring.put('counter', i);
+          await sim.sleep(3_000);
+          if (i === 30) expect(await jobs.stats()).to.include({ done: 1 });
+        }
+
+        expect(await jobs.stats()).to.include({ done: 1, dead: 1 });
+        expect(reports).to.have.length(1);
+        expect(reports[0]).to.include({ code: 'dead-letter' });
+        expect(reports[0]!.message).to.contain('conflicted');
+        expect(reports[0]!.cause).to.include({ code: 'conflict' });
+      }));
+  }
+
+  it('commits in its first attempt after a single conflict, however long it takes', () =>
+    withTabs(1, async ([ring], sim) => {
+      const jobs = queue(ring, 'jobs');
+      const attempts: number[] = [];
+      jobs.transact(async ({ attempt }, tx) => {
+        attempts.push(attempt);
+        await tx.get('counter');
+        await sim.sleep(45_000);
+      });
+      await jobs.send(0);
+      await until(sim, () => attempts.length === 1);
+      await sim.sleep(1_000);
+      await ring.put('counter', 1);
+
+      await sim.sleep(100_000);
+      expect(await jobs.stats()).to.include({ done: 1 });
+      expect(attempts).to.deep.equal([1, 1]);
+    }));
+});
+
+describe('a handler that hangs', () => {
+  for (const kind of ['work', 'transact'] as const) {
+    for (const isClosed of [false, true]) {
+      const title = `(${kind}${isClosed ? ', closed' : ''})`;
+      const hang = async ([one, two]: Rings, sim: Simulation) => {
+        const jobs = queue<string>(one, 'jobs');
+        const bodies: string[] = [];
+        const handler = ({ body }: { body: string }) =>
+          bodies.push(body) && body === 'hang' && forever();
+        const consumer = jobs[kind](handler);
+        await jobs.send('hang');
+        await until(sim, () => bodies.length === 1);
+
+        queue<string>(two, 'jobs')[kind](handler);
+        await sim.sleep(5_000);
+        if (isClosed) await consumer.close();
+        return { jobs, bodies, handler };
+      };
+
+      it(`does not block the queue after purge ${title}`, () =>
+        withTabs(2, async (rings, sim) => {
+          const { jobs, bodies } = await hang(rings, sim);
+
+          await jobs.purge();
+          await jobs.send('next');
+          // The interrupted handler of an open `work` consumer keeps its slot for five minutes.
+          await sim.sleep(kind === 'work' && !isClosed ? 320_000 : 20_000);
+          expect(bodies).to.deep.equal(['hang', 'next']);
+        }));
+
+      it(`does not block the queue after delete ${title}`, () =>
+        withTabs(2, async (rings, sim) => {
+          const { jobs, bodies, handler } = await hang(rings, sim);
+
+          await jobs.delete();
+          await jobs.send('next');
+          jobs[kind](handler);
+          await sim.sleep(20_000);
+          expect(bodies).to.deep.equal(['hang', 'next']);
+        }));
+    }
+  }
 });
 
 describe('a handler without a timeout', () => {

@@ -1,6 +1,6 @@
 import { renewals, WHOLE_ATTEMPT_COUNT } from '../../../kit/transactions.ts';
 import { checkAwaited } from '../../../kit/unawaited.ts';
-import { codeOf, hasLeft, isTransient } from '../../../kit/errors.ts';
+import { codeOf, hasLeft, isTransient, TabringError } from '../../../kit/errors.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import type { Transaction } from '../../../index.ts';
 import { QueueError } from '../errors.ts';
@@ -33,9 +33,16 @@ const RENEW_MS = 10_000;
 /** More segments than a transaction can have. */
 const SEGMENTS_PER_REVISION = 1_000;
 
+/** A message's attempt fails after this many conflicts, if their runs have also taken `USUAL_TIMEOUT_MS` together. */
+const CONFLICT_COUNT = 3;
+
+/** Ends a transaction whose message keeps conflicting. It is no `TabringError`, because a commit may repeat those. */
+class Contended extends Error {}
+
 /** One run of a batch's transaction. */
 type Run = {
   readonly count: number;
+  readonly startMs: number;
   /** The position of the handler that is running or has thrown; null before and after all. */
   index: number | null;
   isInHandler: boolean;
@@ -49,6 +56,9 @@ type Run = {
  *
  * A failure is counted only for the first message of a batch. After any other one, the messages before
  * it commit without it, and it runs again: it may have failed only because the batch was too large.
+ *
+ * Each run of a transaction has the whole timeout, so conflicts have a limit of their own. They first shrink the batch.
+ * If its only message still conflicts, its attempt fails, and the messages of other keys go on.
  */
 export class TransactRunner {
   readonly #lane: Lane;
@@ -62,6 +72,8 @@ export class TransactRunner {
   #cut = Infinity;
   #steadyCount = 0;
   #failureCount = 0;
+  /** The runs of one message that have conflicted in its present attempt, in any transaction. */
+  #conflicts: { readonly item: Item; readonly count: number; readonly forMs: number } | null = null;
 
   constructor(lane: Lane, handler: TransactHandler) {
     this.#lane = lane;
@@ -106,6 +118,11 @@ export class TransactRunner {
     const runs: Run[] = [];
     const work = (tx: Transaction): Promise<Plan> => {
       const before = runs.at(-1);
+      if (before && tx.attempt?.conflictCount) {
+        renewals.get(tx)?.();
+        if (before.count === 1) this.#countConflict(batch[0] as Item, before);
+      }
+
       if (before && runs.length >= WHOLE_ATTEMPT_COUNT) this.#size = Math.ceil(before.count / 2);
       const plan = lane.newPlan(BATCH_ROWS_MAX);
       for (const item of batch.slice(0, this.#size)) {
@@ -113,6 +130,7 @@ export class TransactRunner {
       }
       const run: Run = {
         count: plan.items.length,
+        startMs: environment.now(),
         index: null,
         isInHandler: false,
         isOver: false,
@@ -134,6 +152,19 @@ export class TransactRunner {
     const [first] = runs;
     const isSmooth = runs.length <= WHOLE_ATTEMPT_COUNT;
     if (first && isSmooth) this.#resize(first, (environment.now() - startMs) / runs.length);
+  }
+
+  /** Throws `Contended` at the limit. */
+  #countConflict(item: Item, run: Run): void {
+    const earlier = this.#conflicts?.item === item ? this.#conflicts : { count: 0, forMs: 0 };
+    const count = earlier.count + 1;
+    const forMs = earlier.forMs + this.#lane.settings.ring.environment.now() - run.startMs;
+    this.#conflicts = { item, count, forMs };
+    if (count < CONFLICT_COUNT || forMs < USUAL_TIMEOUT_MS) return;
+
+    throw new Contended(
+      `the handler's transaction conflicted ${count} times in a row, because other writes changed what it had read; shorten the handler, or use work`,
+    );
   }
 
   #runHandlers(tx: Transaction, plan: Plan, run: Run): Promise<Plan> {
@@ -208,6 +239,10 @@ export class TransactRunner {
     const [first] = batch;
     if (!run && !isTransient(error)) throw error;
     if (!run || !first) return tenure.backOff(this.#failureCount++);
+    if (error instanceof Contended) {
+      return this.#fail(first, new TabringError('conflict', error.message));
+    }
+
     const { count, index } = run;
     // A handler that waits for a read ends with the transaction. One that hangs does not.
     if (run.isInHandler) await sleep(environment, 0);
@@ -241,6 +276,7 @@ export class TransactRunner {
 
   #fail(item: Item, error: unknown): void {
     const { key } = item.message;
+    this.#conflicts = null;
     this.#lane.backlog.fail(item, error);
     if (item.hasEnded) return;
     // The backlog has taken back the later messages of the key.
