@@ -16,6 +16,7 @@ export {
   writesOf,
   type Unsent,
 } from '../api/lifecycle/open-writes.ts';
+export { holdEdits, saveHeldEdits, type EditOwner } from '../runtime/store/held-edits.ts';
 export { downloadTests, guardUnload } from '../api/lifecycle/unload-guard.ts';
 
 /** A loop of writes counts as finished after a pause of this length. Its reads between two writes take less. */

@@ -94,7 +94,8 @@ export class Follower {
     if (error !== null && !isRetryable(error) && !hasLeft(error)) {
       this.#initial = undefined;
       this.#ports.onRefused(error);
-      environment.reportError(error);
+      // The application has signed out itself, and the provider ends with the client.
+      if (!remoteOf(store)?.forgotten?.aborted) environment.reportError(error);
     }
     if (!value) return this.#ports.onBehind();
     const { updates, strays } = value.stored;

@@ -1,5 +1,5 @@
 import * as Y from 'yjs';
-import { beginWrite } from '../../kit/writes.ts';
+import { beginWrite, holdEdits } from '../../kit/writes.ts';
 import { outbox } from '../../services/collections/index.ts';
 import { insertBatch, keepBatch, type Batch } from './backlog.ts';
 import type { Space } from './space.ts';
@@ -15,6 +15,15 @@ const BATCH_MS_MAX = 5_000;
 /** A hidden page may be discarded without another event. */
 const LAST_EVENTS = ['beforeunload', 'pagehide', 'visibilitychange'];
 
+interface OpenBatch {
+  /** Stops waiting for further edits. */
+  readonly cancel: () => void;
+  /** Called when the batch is saved, or that has failed. */
+  readonly end: () => void;
+  /** Set once the batch is being saved. */
+  saving?: Promise<void>;
+}
+
 /** Saves the edits of one `Y.Doc` in the outbox, in batches. An edit counts as an open write until it is saved. */
 export class Saver {
   readonly #space: Space;
@@ -29,7 +38,7 @@ export class Saver {
   #isInDoubt = false;
   #isStopped = false;
   /** Set while a batch is open. */
-  #batch: { cancel(): void; endWrite(): void } | undefined;
+  #batch: OpenBatch | undefined;
   #saved: Promise<unknown> = Promise.resolve();
 
   /** `stored` returns the updates that are known to be stored. */
@@ -66,11 +75,12 @@ export class Saver {
     if (!batch) return;
     this.#batch = undefined;
     batch.cancel();
-    const saving = this.#save().catch((error: unknown) => {
+    batch.saving = this.#save();
+    const reported = batch.saving.catch((error: unknown) => {
       this.#space.environment.reportError(error);
       if (!this.#isStopped) this.#saveLater();
     });
-    this.#saved = Promise.all([this.#saved, saving.finally(batch.endWrite)]);
+    this.#saved = Promise.all([this.#saved, reported.finally(batch.end)]);
   };
 
   /** Resolves when the last edits are saved, or their failure is reported. */
@@ -95,7 +105,19 @@ export class Saver {
       this.#space.batches.delete(this.flush);
       for (const type of LAST_EVENTS) globalThis.removeEventListener?.(type, this.flush);
     };
-    this.#batch = { cancel, endWrite: beginWrite(this.#space.store) };
+
+    const endWrite = beginWrite(this.#space.store);
+    const release = holdEdits(this.#space.store, async () => {
+      this.flush();
+      await batch.saving;
+    });
+    const end = (): void => {
+      release();
+      endWrite();
+    };
+
+    const batch: OpenBatch = { cancel, end };
+    this.#batch = batch;
   }
 
   async #save(): Promise<void> {

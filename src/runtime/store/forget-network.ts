@@ -8,6 +8,7 @@ import { keyMemoryNameOf } from '../secrets/key-memory.ts';
 import { withinDeadline } from './deadline.ts';
 import { Deletions } from './deletions.ts';
 import { announceForget, forgetNameOf } from './forget-notice.ts';
+import { saveHeldEdits } from './held-edits.ts';
 import { deleteLayerStorage, storagePrefixOf } from './layer-storage.ts';
 import { noteLogout } from './logouts.ts';
 import { dropKeeper, readMarkNote } from './mark-note.ts';
@@ -132,6 +133,9 @@ export async function countUnsent(network: string, { withRejected = false } = {}
 }
 
 async function checkOutbox(network: string): Promise<void> {
+  const saved = saveHeldEdits({ storagePrefix: storagePrefixOf(network) });
+  await withinDeadline('saving the last edits', saved);
+
   const count = await countUnsent(network, { withRejected: true });
   if (count === 0) return;
   const text = `the outbox has pending or rejected actions (${count}): wait until they are committed, dismiss the rejected ones, or pass force: true to discard them`;

@@ -352,6 +352,47 @@ describe("a client's Yjs provider", () => {
   );
 
   it(
+    'sends its last keys before the device is forgotten',
+    withWriters(async (writers, home) => {
+      const { connect } = await serveNotes(writers, home);
+      const [ann, bob] = [await connect('writer'), await connect('writer')];
+
+      append(await writers.synced(ann), 'Ann');
+      await ann.forget();
+      expect(await writers.read(home)).to.equal('Ann');
+
+      append(await writers.synced(bob), ', Bob');
+      await bob.people.removeDevice(bob.device);
+      await bob.forget();
+      await writers.sim.sleep(SETTLE_MS);
+      expect(await writers.read(home)).to.equal('Ann, Bob');
+    }),
+  );
+
+  it(
+    'counts its last keys as unsent while offline',
+    withWriters(async (writers, home) => {
+      const { gateway } = await serveNotes(writers, home);
+      const { address } = await gateway.create();
+      const device = simulatedDevice(writers.sim);
+      const client = await device.connect({ network: 'texts', address });
+      await client.accept(await gateway.invite({ level: 'writer' }));
+      const ann = await writers.synced(client);
+      device.offline();
+
+      append(ann, 'typed');
+      expect(await codeOf(client.forget())).to.equal('unsent');
+
+      device.online();
+      append(ann, ' twice');
+      await outbox(client).flush();
+      await client.forget();
+      await writers.sim.sleep(SETTLE_MS);
+      expect(await writers.read(home)).to.equal('typed twice');
+    }),
+  );
+
+  it(
     'stores a rejected edit again with the next one',
     withWriters(async (writers, home) => {
       const { gateway, connect } = await serveNotes(writers, home);

@@ -1,4 +1,5 @@
 import { Deferred, withTimeout } from '../../../kit/waiting.ts';
+import { saveHeldEdits, type EditOwner } from '../../../kit/writes.ts';
 import type { PartitionStore, PendingAction } from '../../collections/index.ts';
 import { withEngine } from '../../collections/remote/client-side.ts';
 import { AccessError } from '../errors.ts';
@@ -17,7 +18,7 @@ interface Terms {
 
 /** Sends the pending edits while that makes progress. Returns the rejected ones, and those still pending. */
 export async function sendLastEdits(
-  store: PartitionStore & { readonly files: ClientFiles },
+  store: PartitionStore & EditOwner & { readonly files: ClientFiles },
   connection: Connection,
   { signal, force, limitMs }: Terms,
 ): Promise<PendingAction[]> {
@@ -29,10 +30,12 @@ export async function sendLastEdits(
   });
   if (!engine) return [];
   const read = () =>
-    engine.readState().catch((error: unknown) => {
-      if (!force) throw error;
-      return engine.state;
-    });
+    saveHeldEdits(store)
+      .then(() => engine.readState())
+      .catch((error: unknown) => {
+        if (!force) throw error;
+        return engine.state;
+      });
   const flush = async (late: AbortSignal): Promise<void> => {
     if (connection.status === 'offline') {
       const attempted = new Deferred<void>();
