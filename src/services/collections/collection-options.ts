@@ -63,7 +63,7 @@ export interface CollectionOptions<Schema extends StandardSchema> extends Backgr
   /**
    * Rules of your own, by names of your choice. Each runs at the end of every transaction, for each row of this collection
    * that it has changed, and throws to refuse it with `check-failed`. The names are stored: a page that lacks one cannot
-   * write. Null removes a check.
+   * write. Null removes a check, if `version` is higher than in the pages that have it.
    */
   readonly checks?: Readonly<Record<string, Check<OutputOf<Schema>> | null>>;
   /**

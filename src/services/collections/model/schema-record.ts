@@ -40,6 +40,12 @@ export type DroppedIndex = {
   readonly reason?: { readonly code: 'duplicate' | 'invalid-row'; readonly message: string };
 };
 
+export type StoredCheck = {
+  readonly name: string;
+  /** The highest `version` of the collection in a page that has declared it. Only a higher one can remove it. */
+  readonly version: number;
+};
+
 export type SchemaRecord = {
   /** Grows with every change. The bounds of each run of rows have that by which rows are written there. */
   readonly number: number;
@@ -54,8 +60,8 @@ export type SchemaRecord = {
   readonly latest?: LatestVersion;
   /** The fields that any page has declared as `files`. Every tab keeps their pins. */
   readonly files?: readonly string[];
-  /** The names of the `checks` that pages have declared. A page that lacks one must not write. */
-  readonly checks?: readonly string[];
+  /** The `checks` that pages have declared. A page that lacks one must not write. */
+  readonly checks?: readonly StoredCheck[];
   /** Set until the bounds of all rows have the number of a schema with these checks. */
   readonly hasNewChecks?: true;
   /** A continuation has made the collection anew, because it had no copy of it. See merges/without-copy.ts. */

@@ -8,6 +8,7 @@ import type {
   IndexRecord,
   LatestVersion,
   SchemaRecord,
+  StoredCheck,
 } from './schema-record.ts';
 import { withLatest } from './schema/versions.ts';
 
@@ -16,14 +17,22 @@ const BACKLOGS_MAX = 3;
 /** Dropped indexes that are remembered, so that open tabs do not add them again. */
 const DROPPED_MAX = 32;
 
+/** An entry of a page's option `checks`. */
+export interface CheckWish {
+  /** The `version` of the collection in that page. */
+  readonly version: number;
+  /** Null if the page removes the check. */
+  readonly run: object | null;
+}
+
 /** What a page wants of the stored schema. */
 export interface SchemaWishes {
   readonly key: string;
   indexes(schema: SchemaRecord): readonly IndexDeclaration[];
   readonly files: readonly string[];
   readonly latest: LatestVersion | undefined;
-  /** By name. Null for one that the page removes. */
-  readonly checks: ReadonlyMap<string, object | null>;
+  /** By name. */
+  readonly checks: ReadonlyMap<string, CheckWish>;
   /** Whether its references replace the `onDelete` of the stored ones, and whether it removes checks. */
   readonly mayReplace: boolean;
 }
@@ -75,14 +84,28 @@ export function revised(
 /** A page removes a check only when it is loaded. Otherwise it would take turns for ever with a page that still has it. */
 function withChecks(schema: SchemaRecord, { checks, mayReplace }: SchemaWishes): SchemaRecord {
   const { checks: stored = [], ...others } = schema;
-  const kept = stored.filter(name => !mayReplace || checks.get(name) !== null);
-  const added = [...checks.keys()].filter(name => checks.get(name) && !stored.includes(name));
-  const names = [...kept, ...added];
+  const added = [...checks]
+    .filter(([, { run }]) => run !== null)
+    .map(([name, { version }]) => ({ name, version }))
+    .filter(
+      own => !stored.some(({ name, version }) => name === own.name && version >= own.version),
+    );
+
+  const kept = stored
+    .filter(check => !added.some(({ name }) => name === check.name))
+    .filter(check => !mayReplace || !isRemovedBy(checks.get(check.name), check));
+
+  const all = [...kept, ...added];
   return {
     ...others,
-    ...(names.length > 0 && { checks: names }),
+    ...(all.length > 0 && { checks: all }),
     ...(added.length > 0 && schema.number > 0 && { hasNewChecks: true }),
   };
+}
+
+/** A null counts only in a page that is later than all pages with the check. A cache may serve it after the check has returned. */
+export function isRemovedBy(wish: CheckWish | undefined, stored: StoredCheck): boolean {
+  return wish?.run === null && wish.version > stored.version;
 }
 
 /** The schema without these indexes, and without the span indexes that no constraint needs any more. */

@@ -1,4 +1,5 @@
 import type { Transaction } from '../../../index.ts';
+import type { CheckWish } from '../model/schema-revision.ts';
 import type { RowContext } from './backend.ts';
 import type { LiveTransaction } from './store.ts';
 
@@ -16,11 +17,11 @@ export interface CheckedChange<Row> {
 /** Reads, and throws to refuse the change. It may run several times, so it must have no other effect. */
 export type Check<Row> = (tx: CheckTransaction, change: CheckedChange<Row>) => void | Promise<void>;
 
-export interface DeclaredCheck {
+export interface DeclaredCheck extends CheckWish {
   /** The collection that has declared it. Its validator gives the rows their form. */
   readonly context: RowContext;
-  readonly run: Check<unknown>;
+  readonly run: Check<unknown> | null;
 }
 
-/** By their names; null for a removed one. */
-export type DeclaredChecks = ReadonlyMap<string, DeclaredCheck | null>;
+/** By their names. */
+export type DeclaredChecks = ReadonlyMap<string, DeclaredCheck>;

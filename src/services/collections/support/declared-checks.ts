@@ -4,21 +4,21 @@ import { onDemand } from './on-demand.ts';
 import type { RowChange } from './row-changes.ts';
 import { perStore, type StoreTransaction } from './store.ts';
 
-const byCollection = /* @__PURE__ */ perStore<Map<string, DeclaredCheck | null>>();
+const byCollection = /* @__PURE__ */ perStore<Map<string, DeclaredCheck>>();
 
 /**
- * The checks that this page has declared for a collection, by their names; null for a removed one. They hold for all its
+ * The checks that this page has declared for a collection, by their names, with those that it removes. They hold for all its
  * objects of that collection, so none of these is a way round them.
  */
 export function checksOf({
   store,
   name,
-}: Pick<RowContext, 'store' | 'name'>): Map<string, DeclaredCheck | null> {
+}: Pick<RowContext, 'store' | 'name'>): Map<string, DeclaredCheck> {
   return byCollection(store, name, () => new Map());
 }
 
 export function hasDeclaredChecks(context: RowContext): boolean {
-  return [...checksOf(context).values()].some(check => check !== null);
+  return [...checksOf(context).values()].some(({ run }) => run !== null);
 }
 
 /** Only a page with checks loads the code that runs them. */

@@ -24,8 +24,8 @@ export async function runChecks(
 ): Promise<void> {
   const runs = [...groupBy(changes, nameOf).values()].flatMap(ofRow => {
     const change = { ...(ofRow[0] as RowChange), after: ofRow.at(-1)?.after };
-    return [...checksOf(change.context)].flatMap(([name, check]) =>
-      check ? runCheck(tx, { name, ...check }, change) : [],
+    return [...checksOf(change.context)].map(([name, check]) =>
+      runCheck(tx, { name, ...check }, change),
     );
   });
 
@@ -40,6 +40,8 @@ export async function runCheck(
   { name, context, run }: DeclaredCheck & { readonly name: string },
   change: Omit<RowChange, 'context'>,
 ): Promise<void> {
+  if (!run) return;
+
   const read = async (row: StoredRow | undefined) => row && context.validator.read(row);
   const before = await read(change.before);
   const after = await read(change.after);

@@ -37,6 +37,10 @@ async function placesOf({ signups }: Rota): Promise<string[]> {
   return (await signups.where({}).all()).map(({ id, shift }) => `${id} ${shift}`);
 }
 
+function atVersion(version: number) {
+  return version > 0 ? { version, upgrade: <Row>(row: Row) => row } : {};
+}
+
 function withPeers(count: number, test: (rings: Rings) => Promise<void>): Promise<void> {
   return withRings({ count, settleMs: 0 }, test);
 }
@@ -297,23 +301,43 @@ describe('a page that lacks a check', () => {
       expect(await placesOf(office)).to.deep.equal(['ann bar', 'bob gate']);
     }));
 
+  for (const version of [1, 2]) {
+    it(`cannot remove a check that has returned in version ${version}, after its rollback to 1`, () =>
+      withPeers(5, async ([first, rollback, fixed, cached, other]) => {
+        const checks = { places: () => {} };
+        const removal = { checks: { places: null }, ...atVersion(1) };
+        await collection(first, 'notes', { checks }).insert({ id: 'a' });
+        const stillOpen = collection(rollback, 'notes', removal);
+        await stillOpen.insert({ id: 'b' });
+        await collection(fixed, 'notes', { checks, ...atVersion(version) }).insert({ id: 'c' });
+
+        expect(await codeOf(stillOpen.insert({ id: 'd' }))).to.equal('outdated');
+        const loadedAgain = collection(cached, 'notes', removal);
+        expect(await codeOf(loadedAgain.insert({ id: 'd' }))).to.equal('outdated');
+        expect(await codeOf(collection(other!, 'notes').insert({ id: 'd' }))).to.equal('outdated');
+      }));
+  }
+
   it('can write when a later page has removed the check', () =>
     Site.run(PEER, async site => {
-      const open = async (checks: Record<string, Check<unknown> | null>) => {
+      const open = async (checks: Record<string, Check<unknown> | null>, version = 0) => {
         const notes: Collection<{ id: number }> = collection(await site.load(), 'notes', {
           checks,
+          ...atVersion(version),
         });
         await notes.ready();
         return notes;
       };
       await open({ first: () => {} });
       expect(await codeOf((await open({})).insert({ id: 1 }))).to.equal('outdated');
-      await (await open({ first: null })).insert({ id: 2 });
-      await (await open({})).insert({ id: 3 });
+      const sameVersion = await open({ first: null });
+      expect((await errorOf(sameVersion.insert({ id: 1 }))).message).to.include('version above 0');
+      await (await open({ first: null }, 1)).insert({ id: 2 });
+      await (await open({}, 1)).insert({ id: 3 });
 
       // An open page that still has the check stores it again, once.
       await collection(site.office, 'notes', { checks: { first: () => {} } }).ready();
-      const notes = await open({ first: null });
+      const notes = await open({ first: null }, 1);
       await site.sim.sleep(10_000);
       const read = () => site.office.partition('collection/notes').get('schema');
       const schema = await read();

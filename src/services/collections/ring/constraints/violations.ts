@@ -62,7 +62,7 @@ export async function findFailedChecks(
   options: StoreCallOptions,
 ): Promise<Violation<StoredRow>[]> {
   const { layout, validator } = context;
-  const checks = [...checksOf(context)].flatMap(([name, one]) => (one ? { name, ...one } : []));
+  const checks = [...checksOf(context)].flatMap(([name, one]) => (one.run ? { name, ...one } : []));
   if (checks.length === 0) return [];
 
   const { runCheck } = await loadCheckRunner(layout.store);
