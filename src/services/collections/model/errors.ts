@@ -12,7 +12,7 @@ import type { StoredRow } from './values/stored-row.ts';
  * - `not-found`: the row to update does not exist, the row that a field of `references` names, or the entry to revert.
  * - `overlap`: the row's interval overlaps that of another row, against `noOverlap`.
  * - `referenced`: the row cannot be deleted, because another row refers to it.
- * - `check-failed`: one of the collection's `checks` has thrown. The error has its message, and `check` names it.
+ * - `check-failed`: one of the collection's `checks` has refused. The error has its message, and `check` names it.
  * - `changed`: undo, redo or `revert` would overwrite a later change, or an offline write one that its author has not seen.
  * - `irreversible`: the history lacks values of the entry to revert, because it was shortened or a row was erased.
  * - `outdated`: another `version` of the page has replaced a field that this write or query needs, the gateway does

@@ -14,8 +14,11 @@ export interface CheckedChange<Row> {
   readonly after: Row | undefined;
 }
 
-/** Reads, and throws to refuse the change. It may run several times, so it must have no other effect. */
-export type Check<Row> = (tx: CheckTransaction, change: CheckedChange<Row>) => void | Promise<void>;
+/** Reads, and throws or returns false to refuse the change. It may run several times, so it must have no other effect. */
+export type Check<Row> = (
+  tx: CheckTransaction,
+  change: CheckedChange<Row>,
+) => void | boolean | Promise<void | boolean>;
 
 export interface DeclaredCheck extends CheckWish {
   /** The collection that has declared it. Its validator gives the rows their form. */

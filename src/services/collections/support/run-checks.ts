@@ -47,9 +47,11 @@ export async function runCheck(
   const after = await read(change.after);
   if (isSameValue(before, after)) return;
 
-  const reader = new CheckReader(tx, `the check ${name} of ${context.name}`);
+  const subject = `the check ${name} of ${context.name}`;
+  const reader = new CheckReader(tx, subject);
   try {
-    await run(reader.tx, structuredClone({ before, after }));
+    const verdict = await run(reader.tx, structuredClone({ before, after }));
+    if (verdict === false) throw new Error(`${subject} has refused the change`);
   } catch (cause) {
     reader.throwFailure();
     if (cause instanceof Error && LIBRARY_ERRORS.has(cause.name)) throw cause;

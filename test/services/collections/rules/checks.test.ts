@@ -97,6 +97,25 @@ describe('checks', () => {
       expect(await lists.where({}).count()).to.equal(1);
     }));
 
+  it('refuse a write by returning false', () =>
+    withPeers(1, async ([ring]) => {
+      const notes = collection(ring, 'notes', {
+        checks: {
+          now: (_, { after }) => after?.['id'] !== 'now',
+          later: async (_, { after }) => after?.['id'] !== 'later',
+        },
+      });
+
+      for (const id of ['now', 'later']) {
+        expect(await errorOf(notes.insert({ id }))).to.include({
+          code: 'check-failed',
+          message: `the check ${id} of notes has refused the change`,
+        });
+      }
+      await notes.insert({ id: 'other' });
+      expect(await notes.where({}).count()).to.equal(1);
+    }));
+
   it('refuse a whole file, and name the line', () =>
     withPeers(1, async ([ring]) => {
       const rota = rotaOf(ring);
