@@ -32,7 +32,6 @@ const STEPS_MAX = 100;
 /** Trying again would not help: the step is given up, so that those before it can be undone. */
 const FINAL_CODES = new Set<unknown>([
   'changed',
-  'check-failed',
   'duplicate',
   'invalid-argument',
   'invalid-row',
@@ -131,7 +130,7 @@ export class UndoManager extends Handle {
 
   /**
    * Undoes the last step. Returns false if there is none. If a field that the step set has been changed again, the call
-   * rejects with `changed`, writes nothing and drops the step.
+   * rejects with `changed`, writes nothing and drops the step. After `check-failed` the step stays, for another try.
    */
   undo(options: StoreCallOptions = {}): Promise<boolean> {
     reportOutsideWrite('undo');

@@ -141,7 +141,7 @@ describe('checks', () => {
       await undo.transaction(tx => signups.in(tx).delete('ann'));
       await signups.insert({ id: 'bob', shift: 'bar' });
       expect((await errorOf(undo.undo())).message).to.equal(FULL);
-      expect(undo.state.canUndo).to.equal(false);
+      expect(undo.state.canUndo).to.equal(true);
 
       const [, left] = (await log.page()).entries;
       expect(await errorOf(log.revert(left!.id))).to.include({
@@ -154,6 +154,29 @@ describe('checks', () => {
       await signups.insert({ id: 'dan', shift: 'gate' });
       expect((await errorOf(undo.redo())).message).to.equal(FULL);
       expect(await placesOf(rota)).to.deep.equal(['bob bar', 'dan gate']);
+    }));
+
+  it('leave a refused undo or redo for the next call', () =>
+    withPeers(1, async ([ring]) => {
+      const rota = rotaOf(ring);
+      const { signups } = rota;
+      const undo = new UndoManager(ring);
+      await fill(rota);
+      await undo.transaction(tx => signups.in(tx).insert({ id: 'cem', shift: 'gate' }));
+      await undo.transaction(tx => signups.in(tx).delete('ann'));
+
+      await signups.insert({ id: 'bob', shift: 'bar' });
+      expect(await codeOf(undo.undo())).to.equal('check-failed');
+      await signups.delete('bob');
+      await undo.undo();
+      expect(await placesOf(rota)).to.deep.equal(['ann bar', 'cem gate']);
+
+      await undo.undo();
+      await signups.insert({ id: 'bob', shift: 'gate' });
+      expect(await codeOf(undo.redo())).to.equal('check-failed');
+      await signups.delete('bob');
+      await undo.redo();
+      expect(await placesOf(rota)).to.deep.equal(['ann bar', 'cem gate']);
     }));
 
   it('run once for each changed row, at the end', () =>
