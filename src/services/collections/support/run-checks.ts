@@ -15,20 +15,23 @@ const LIBRARY_ERRORS = new Set(['CollectionError', 'TabringError']);
 
 /**
  * Runs the checks once for each changed row, with the row before its first change and after its last. They run side by
- * side, so that their reads share round trips. Throws the error of the earliest row, when all have ended.
+ * side, so that their reads share round trips. Throws the error of the last row that fails, when all have ended.
  */
 export async function runChecks(
   tx: StoreTransaction,
   changes: readonly RowChange[],
   checksOf: (context: RowContext) => DeclaredChecks,
 ): Promise<void> {
-  const runs = [...groupBy(changes, nameOf).values()].flatMap(ofRow => {
+  const rows = [...groupBy(changes, nameOf).values()];
+  const runsByRow = rows.map(ofRow => {
     const change = { ...(ofRow[0] as RowChange), after: ofRow.at(-1)?.after };
     return [...checksOf(change.context)].map(([name, check]) =>
       runCheck(tx, { name, ...check }, change),
     );
   });
 
+  // All rows of an overfilled group fail, and the last is the one too many.
+  const runs = runsByRow.toReversed().flat();
   for (const result of await Promise.allSettled(runs)) {
     if (result.status === 'rejected') throw result.reason;
   }

@@ -127,6 +127,10 @@ describe('checks', () => {
       const error = await errorOf(importFile(rota.signups, file));
       expect(error).to.include({ code: 'check-failed', line: 42 });
       expect(error.check).to.include({ name: 'places' });
+
+      await rota.shifts.update('gate', { places: 39 });
+      const oneTooMany = await errorOf(importFile(rota.signups, ['id,shift', ...lines].join('\n')));
+      expect(oneTooMany).to.include({ code: 'check-failed', line: 41 });
       expect(await placesOf(rota)).to.deep.equal(['ann bar']);
     }));
 
