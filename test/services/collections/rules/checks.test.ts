@@ -263,6 +263,18 @@ describe('checks', () => {
       expect(await signups.violations()).to.deep.equal([]);
     }));
 
+  it('let a row of an overfull shift be edited, if the edit takes no place', () =>
+    withPeers(2, async ([old, ring]) => {
+      const before = rotaOf(old, { isOld: true });
+      await fill(before);
+      await before.signups.insertAll(['bob', 'cem'].map(id => ({ id, shift: 'bar' })));
+
+      const { shifts, signups } = rotaOf(ring);
+      await signups.update('bob', { phone: '555 0100' });
+      await shifts.update('bar', { places: 2 });
+      expect((await errorOf(signups.insert({ id: 'dan', shift: 'bar' }))).message).to.equal(FULL);
+    }));
+
   it("read all rows at a gateway, and name only a client's own row", () =>
     Site.run(CLIENT, async site => {
       const served = rotaOf(site.office);

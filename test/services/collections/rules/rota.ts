@@ -10,7 +10,7 @@ export const FULL = 'This shift is full';
 export const TOO_FEW = 'More people have signed up';
 
 export type Shift = { id: string; places: number };
-export type Signup = { id: string; shift: string };
+export type Signup = { id: string; shift: string; phone?: string | undefined };
 
 export type Rota = ReturnType<typeof rotaOf>;
 
@@ -21,8 +21,9 @@ export function rotaOf(store: PartitionStore, { isOld = false, offline = false }
     offline,
     ...(!isOld && {
       checks: {
-        async enough(tx, { after }) {
+        async enough(tx, { before, after }) {
           if (!after) return;
+          if (before && after.places >= before.places) return;
           const taken = await signups.in(tx).where({ shift: after.id }).count();
           if (taken > after.places) throw new Error(TOO_FEW);
         },
@@ -31,13 +32,13 @@ export function rotaOf(store: PartitionStore, { isOld = false, offline = false }
   });
 
   const signups: Collection<Signup> = collection(store, 'signups', {
-    row: v.object({ id: v.string(), shift: v.string() }),
+    row: v.object({ id: v.string(), shift: v.string(), phone: v.optional(v.string()) }),
     references: { shift: { to: shifts, onDelete: 'cascade' } },
     offline,
     ...(!isOld && {
       checks: {
-        async places(tx, { after }) {
-          if (!after) return;
+        async places(tx, { before, after }) {
+          if (!after?.shift || after.shift === before?.shift) return;
           const [shift, taken] = await Promise.all([
             shifts.in(tx).get(after.shift),
             signups.in(tx).where({ shift: after.shift }).count(),
