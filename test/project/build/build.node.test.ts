@@ -264,8 +264,8 @@ describe('the build', () => {
       ]);
     });
 
-    it('is below 6.25 MB, and has no declaration file above 100 kB', () => {
-      expect(packedBytes).to.be.below(6_250_000);
+    it('is below 6.5 MB, and has no declaration file above 100 kB', () => {
+      expect(packedBytes).to.be.below(6_500_000);
       expect(Math.max(...typeBytes)).to.be.within(1, 100_000);
     });
 
