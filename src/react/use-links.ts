@@ -9,6 +9,7 @@ const UNREAD: LinksState = {
   ids: [],
   isPaired: false,
   hasPasskey: false,
+  hasLostPairing: false,
   error: null,
 };
 

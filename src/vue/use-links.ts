@@ -18,6 +18,7 @@ export function useLinks(links: MaybeRefOrGetter<Links>): LinksRefs {
     ids: computed(() => state.value.ids),
     isPaired: computed(() => state.value.isPaired),
     hasPasskey: computed(() => state.value.hasPasskey),
+    hasLostPairing: computed(() => state.value.hasLostPairing),
     error: computed(() => state.value.error),
   };
 }

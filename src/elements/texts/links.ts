@@ -15,6 +15,8 @@ export const linksTexts = {
   'links.alone': 'This list is only on this device.',
   'links.paired': 'This list is shared with the devices that you pair.',
   'links.hasPasskey': 'Your passkey brings it back on any device.',
+  'links.lostPairing':
+    'This device is no longer paired. Pair it again to share your groups with your other devices.',
   'links.showCode': 'Pair another device',
   'links.hideCode': 'Hide the code',
   'links.qrCode': 'QR code of the pairing link',
@@ -25,12 +27,16 @@ export const linksTexts = {
   'links.usePasskey': 'Use my passkey',
   'links.unpair': 'Unpair all devices',
   'links.askPair':
-    'Pair this device? Do it only if you have just made this link yourself, on another device. Its maker gets every group that you open here.',
+    'Pair this device? Do it only if you have made this link yourself, on one of your devices. Its maker gets every group that you open here.',
   /** Follows `links.askPair` on a device that has groups. */
   'links.askPairGroups': {
     one: 'That includes the group that you have now.',
     other: 'That includes the {count} groups that you have now.',
   },
+  /** Shown before a paired device takes another link or a passkey. */
+  'links.askEndCode':
+    'This ends your earlier pairing link. Devices that were paired by it must pair again.',
+  'links.askEndPasskey': 'Your passkey will stop working too.',
   'links.pair': 'Pair this device',
   'links.askPasskey':
     'A new passkey ends your earlier pairing link and passkey. Your other devices must then pair again.',

@@ -31,6 +31,8 @@ const deviceSchema = v.object({
       isBehind: v.boolean(),
     }),
   ),
+  /** The codes that this device has had until they ended, the latest last. `isWanted` if its own `unpair` ended one. */
+  ended: v.array(v.object({ code: v.string(), atMs: v.number(), isWanted: v.boolean() })),
 });
 
 export type Device = v.InferOutput<typeof deviceSchema>;
@@ -102,7 +104,7 @@ export class DeviceStore {
     const { environment } = this.#site;
     const ids = [{ id: randomHex(environment, 16), atMs: Math.max(0, environment.wallMs()) }];
     const list: List = { name: NO_TEXT, ids, entries: [] };
-    return { id: randomHex(environment, 8), list, held: [], pairing: null };
+    return { id: randomHex(environment, 8), list, held: [], pairing: null, ended: [] };
   }
 
   #readJson(): string | null {

@@ -11,5 +11,6 @@ export {
   type Links,
   type LinksOptions,
   type PairOptions,
+  type PairQuestion,
 } from './links.ts';
 export type { LinksState, ListedGroup } from './state.ts';

@@ -58,10 +58,20 @@ export interface ImportedGroup {
   readonly title: string;
 }
 
+/** What a person must know before they agree to pair. */
+export interface PairQuestion {
+  /** The number of groups that this device would give away. */
+  readonly groupCount: number;
+  /** Whether this device has another code. That one would end, and the devices that have it must pair again. */
+  readonly endsCode: boolean;
+  /** Whether a passkey would end with that code. */
+  readonly endsPasskey: boolean;
+}
+
 /** The options of `Links.pair`. */
 export interface PairOptions {
-  /** Asks the person, and returns true if they agree. It gets the number of groups that this device would give away. */
-  readonly confirm: (groupCount: number) => boolean | Promise<boolean>;
+  /** Asks the person, and returns true if they agree. */
+  readonly confirm: (question: PairQuestion) => boolean | Promise<boolean>;
 }
 
 /** The options of `Links.leave` and `Links.forget`. */
@@ -97,6 +107,7 @@ export function openLinks(options: LinksOptions): Links {
  * 5. Pairing always asks.
  * 6. Nobody gets a personal vault without asking for one.
  * 7. Leaving on one device hides no unsent edits on another.
+ * 8. A device takes another code only after its former one has ended for all holders.
  */
 export class Links extends Resource {
   readonly #options: LinksOptions;
@@ -342,7 +353,8 @@ export class Links extends Resource {
 
   /**
    * Joins this device's list with that of the code, and resolves to whether the person has agreed. All holders of the code
-   * then get all groups, so `confirm` is required. Nothing is sent or stored before it returns true.
+   * then get all groups, so `confirm` is required. Nothing is sent or stored before it returns true. If this device
+   * has another code, that one first ends as by `unpair`, unless the new one leads to no list.
    *
    * @throws LinksError `invalid-argument`, `secret-damaged`, `not-found`, `store-failed`; the errors of `Tabring.join`.
    */
@@ -350,10 +362,14 @@ export class Links extends Resource {
     bitsOfCode(checks.type('code', code, 'string'));
     checks.type('confirm', checks.object('options', options).confirm, 'function');
 
-    const answer: unknown = await options.confirm(this.#state.groups.length);
+    const start = this.#store.update();
+    const { groups, isPaired, hasPasskey } = this.#state;
+    const endsCode = isPaired && start.pairing?.code !== code;
+    const question = { groupCount: groups.length, endsCode, endsPasskey: endsCode && hasPasskey };
+    const answer: unknown = await options.confirm(question);
     if (answer !== true) return false;
 
-    await this.#visit(() => this.#vault.enter(code));
+    await this.#visit(() => this.#vault.enter(code, { start }));
     await this.#eraseLeft();
     return true;
   }
@@ -368,14 +384,12 @@ export class Links extends Resource {
     checks.text('name', name, TEXT_LENGTH_MAX);
     const code = await codeOfNewPasskey(this.#options.network, name);
 
-    await this.#visit(async () => {
-      await this.#vault.end();
-      await this.#vault.enter(code, { isNew: true, isOfPasskey: true });
-    });
+    await this.#visit(() => this.#vault.enter(code, { isNew: true, isOfPasskey: true }));
   }
 
   /**
-   * Like `pair`, with the code of a passkey. The browser's dialog asks the person. Call it in a click.
+   * Like `pair`, with the code of a passkey. The browser's dialog asks the person, but does not say that another code of
+   * this device ends. So if `state.isPaired`, say that first. Call it in a click.
    *
    * @throws LinksError `aborted`, `unsupported`, `not-found`, `store-failed`; the errors of `Tabring.join`.
    */
@@ -391,7 +405,7 @@ export class Links extends Resource {
    * @throws The errors of `Tabring.join` and `deleteVault`. The code may then still work, so call it again.
    */
   unpair(): Promise<void> {
-    return this.#visit(() => this.#vault.end());
+    return this.#visit(() => this.#vault.unpair());
   }
 
   /**
@@ -402,7 +416,10 @@ export class Links extends Resource {
    */
   async sync(): Promise<void> {
     try {
-      await this.#visit(() => this.#vault.exchange());
+      await this.#visit(async () => {
+        const keeping = this.#vault.keepEnded();
+        await this.#vault.exchange().finally(() => keeping);
+      });
     } catch (error) {
       this.#exchangeError = error as ViewError;
       this.#show();

@@ -23,7 +23,7 @@ export interface ListedGroup extends Counts {
 
 /** What a list shows. Each change creates a new object. */
 export interface LinksState {
-  /** Sorted by title. */
+  /** Sorted by title, with numbers in their order. */
   readonly groups: readonly ListedGroup[];
   /** The person's name; empty until `setName`. */
   readonly name: string;
@@ -35,16 +35,19 @@ export interface LinksState {
   readonly isPaired: boolean;
   /** Whether a passkey gives that code. */
   readonly hasPasskey: boolean;
+  /** Whether its code has ended without an `unpair` on this device. It lasts until the next pairing, or for 30 days. */
+  readonly hasLostPairing: boolean;
   /** Why the list is not stored, or why its last exchange with the other devices has failed; null otherwise. */
   readonly error: ViewError | null;
 }
 
-export function stateOf({ list, held, pairing }: Device, error: ViewError | null): LinksState {
+export function stateOf(device: Device, error: ViewError | null): LinksState {
+  const { list, held, pairing, ended } = device;
   const groups = list.entries.flatMap(entry => {
     const counts = held.find(({ id }) => id === entry.id);
     return (counts && groupOf(entry, counts)) ?? [];
   });
-  groups.sort((a, b) => a.title.localeCompare(b.title));
+  groups.sort((a, b) => a.title.localeCompare(b.title, undefined, { numeric: true }));
 
   const ids = idsOf(list);
   return {
@@ -54,6 +57,7 @@ export function stateOf({ list, held, pairing }: Device, error: ViewError | null
     ids,
     isPaired: pairing !== null,
     hasPasskey: pairing?.holders.some(({ id }) => id === PASSKEY) ?? false,
+    hasLostPairing: pairing === null && ended.at(-1)?.isWanted === false,
     error,
   };
 }

@@ -35,6 +35,16 @@ export const myGroupsArea: Area = {
         replacement: `    this.#store.persist`,
         why: 'An exchange of another tab brings a forgotten list back.',
       },
+      'list-keeps-a-former-code-alive': {
+        source: `await this.#end(former, { isWanted: false });`,
+        replacement: `this.#drop(former.pairing?.code ?? '', { isWanted: false });`,
+        why: 'Unpairing misses the code that a lost phone has.',
+      },
+      'list-lets-an-ended-code-return': {
+        source: `await this.#visit(code, true, ring => ring.deleteVault()).catch(unlessDeleted);`,
+        replacement: ``,
+        why: 'After a restore of the server, a lost phone gets new links.',
+      },
     },
   }),
 };

@@ -50,6 +50,13 @@ describe('openLinks', () => {
       expect(device.titles).to.eql([`a${'🙂'.repeat(99)}`]);
     }));
 
+  it('sorts numbers in titles by their value', () =>
+    inWorld(async world => {
+      const device = new Device(world);
+      for (const title of ['Trip 10', 'Trip 2', 'Trip 1']) await device.links.create(title);
+      expect(device.titles).to.eql(['Trip 1', 'Trip 2', 'Trip 10']);
+    }));
+
   it('stops its listeners and exchanges when it is closed', () =>
     inWorld(async world => {
       const device = new Device(world);

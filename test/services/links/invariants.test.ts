@@ -1,4 +1,6 @@
 import { expect } from 'chai';
+import { codeOfBits } from '../../../src/services/links/codes.ts';
+import type { PairQuestion } from '../../../src/services/links/index.ts';
 import type { View } from '../../../src/services/views/index.ts';
 import { ReadLinkError } from '../../../src/services/views/index.ts';
 import { codeOf } from '../../support/errors.ts';
@@ -306,6 +308,149 @@ describe("a person's list", () => {
         const { links } = new Device(world);
         expect(await codeOf(links.pairingCode())).to.equal('vault-refused');
         expect(links.state.isPaired).to.equal(false);
+      }));
+  });
+
+  describe('with another code', () => {
+    it('ends the former code for all its holders, and tells them', () =>
+      inWorld(async world => {
+        const { laptop, phone } = await paired(world);
+        const former = await laptop.links.pairingCode();
+        await laptop.pairWith(new Device(world));
+        expect(laptop.links.state).to.include({ isPaired: true, hasLostPairing: false });
+        expect(await codeOf(new Device(world).links.pair(former, AGREE))).to.equal('not-found');
+
+        await phone.links.create('Porto');
+        expect(await codeOf(phone.links.forget())).to.equal('only-copy');
+        phone.reload();
+        expect(phone.links.state).to.include({ isPaired: false, hasLostPairing: true });
+
+        await phone.pairWith(laptop);
+        expect(phone.links.state).to.include({ isPaired: true, hasLostPairing: false });
+      }));
+
+    it('says so beforehand, and ends nothing for its own code, a wrong one or an ended one', () =>
+      inWorld(async world => {
+        const { laptop, phone } = await paired(world);
+        const own = await laptop.links.pairingCode();
+        const tablet = new Device(world);
+        const ended = await tablet.links.pairingCode();
+        await tablet.links.unpair();
+
+        const questions: PairQuestion[] = [];
+        const confirm = (question: PairQuestion): boolean => questions.push(question) > 0;
+        await phone.links.pair(own, { confirm });
+        for (const code of [ended, codeOfBits(new Uint8Array(16))]) {
+          expect(await codeOf(phone.links.pair(code, { confirm }))).to.equal('not-found');
+        }
+        expect(questions.map(({ endsCode }) => endsCode)).to.eql([false, true, true]);
+        expect(await phone.links.pairingCode()).to.equal(own);
+      }));
+
+    it('ends no code that another tab has made while the question was open', () =>
+      inWorld(async world => {
+        const code = await new Device(world).links.pairingCode();
+        const phone = new Device(world);
+        const confirm = (): Promise<boolean> => new Page(phone).links.pairingCode().then(Boolean);
+        expect(await codeOf(phone.links.pair(code, { confirm }))).to.equal('aborted');
+        expect(world.deletedVaults.size).to.equal(0);
+      }));
+
+    /** The former vault has the only copy of a group. `harm` interrupts the pairing. */
+    async function move(
+      world: World,
+      harm: (device: Device, call: () => Promise<unknown>) => Promise<void>,
+    ): Promise<void> {
+      const { laptop, phone } = await paired(world);
+      const formerKey = laptop.vaultKey!;
+      await phone.links.create('Porto');
+      await phone.links.forget();
+      const tablet = new Device(world);
+      await tablet.links.create('Faro');
+      const code = await tablet.links.pairingCode();
+
+      await harm(laptop, () => laptop.links.pair(code, AGREE));
+      expect(laptop.vaultKey === formerKey || world.deletedVaults.has(formerKey)).to.equal(true);
+      expect(laptop.links.state.hasLostPairing).to.equal(!laptop.links.state.isPaired);
+
+      await laptop.links.pair(code, AGREE);
+      expect(laptop.titles).to.eql(['Faro', 'Lisbon', 'Porto']);
+      expect([...world.deletedVaults]).to.eql([formerKey]);
+    }
+
+    it('leaves no former code alive, and loses no group, in a crash at any step', () =>
+      atEachStep(move));
+
+    it('does the same if any one request fails', async () => {
+      const outcomes: unknown[] = [];
+      while (outcomes.at(-1) !== 'paired') {
+        await inWorld(world =>
+          move(world, async (device, call) => {
+            device.requestsLeft = outcomes.length;
+            outcomes.push(await call().then(() => 'paired', String));
+            device.requestsLeft = Infinity;
+          }),
+        );
+      }
+      expect(outcomes).to.have.length.above(8);
+    });
+  });
+
+  describe('after unpairing', () => {
+    it('tells the other devices, and no tab of this one', () =>
+      inWorld(async world => {
+        const { laptop, phone } = await paired(world);
+        const unpairing = laptop.links.unpair();
+        const otherTab = new Page(laptop);
+        while (otherTab.links.state.isPaired) await otherTab.links.sync().catch(() => {});
+        await unpairing;
+
+        await exchange(phone);
+        expect(laptop.links.state.hasLostPairing).to.equal(false);
+        expect(phone.links.state.hasLostPairing).to.equal(true);
+      }));
+
+    for (const harm of ['restored', 'lost']) {
+      it(`ends the code again if the server has ${harm} its vaults`, () =>
+        inWorld(async world => {
+          const { laptop, phone, secret, id } = await paired(world);
+          const tablet = new Device(world);
+          await tablet.pairWith(laptop);
+          const code = await laptop.links.pairingCode();
+          const restore = world.backUp();
+          await laptop.links.unpair();
+          await laptop.visit(secret, 'Lisbon', ring => laptop.links.change(ring));
+          await world.settle();
+
+          if (harm === 'restored') restore();
+          else world.vaults.clear();
+          expect(await codeOf(laptop.links.pair(code, AGREE))).to.equal('not-found');
+          laptop.reload();
+          await world.settle();
+
+          await tablet.visit(world.secretOf(id), 'Lisbon');
+          await exchange(tablet, phone);
+          expect(phone.storedText).not.to.contain(world.secretOf(id));
+        }));
+    }
+
+    it('looks at four ended codes, until it has found them ended after 30 days', () =>
+      inWorld(async world => {
+        const laptop = new Device(world);
+        for (let count = 0; count < 6; count++) {
+          await laptop.links.pairingCode();
+          await laptop.links.unpair();
+        }
+        await world.settle();
+
+        laptop.clockOffsetMs = YEAR_MS / 12;
+        const joinCounts: number[] = [];
+        for (const isOnline of [false, true, true]) {
+          Object.assign(laptop, { isOnline, personalJoinCount: 0 });
+          await laptop.links.sync();
+          joinCounts.push(laptop.personalJoinCount);
+        }
+        expect(joinCounts).to.eql([4, 4, 0]);
       }));
   });
 

@@ -1,10 +1,11 @@
 // Goal: paired devices end with one list, in which each group has its working secret, and no edit is lost or hidden.
 // Method: three devices with wrong clocks create, open, rename, change and leave groups at the same time. They go offline
-// and crash, and the server loses or rolls back the personal vault. Then all are online, and open each listed group.
+// and crash, take the codes of other devices, and the server loses or rolls back the personal vaults. Then all are online,
+// pair again, and open each listed group.
 import { expect } from 'chai';
 import { CodedError } from '../../../src/index.ts';
 import { isLong } from '../../support/scale.ts';
-import { Device, groupOf, inWorld, type World } from './world.ts';
+import { AGREE, Device, groupOf, inWorld, type World } from './world.ts';
 
 const DAY_MS = 86_400_000;
 const ACTION_COUNT = 60;
@@ -18,7 +19,13 @@ class Story {
   readonly listedIds = new Set<string>();
   /** The groups that have edits on each device. */
   readonly edited = new Map<Device, Set<string>>();
-  readonly counts = { crash: 0, change: 0, leave: 0, refusal: 0 };
+  readonly counts = { crash: 0, change: 0, leave: 0, refusal: 0, move: 0 };
+  /** The ids of the further devices whose codes the person has opened. */
+  readonly newcomerIds: string[] = [];
+  /** The personal vaults whose end a device has learnt of. A deletion whose answer was lost is not among them. */
+  readonly endedKeys = new Set<string>();
+  /** The personal vault that each device had at the last check. */
+  readonly #vaultKeys = new Map<Device, string | undefined>();
   #backup: World['vaults'] = new Map();
 
   constructor(world: World) {
@@ -56,6 +63,14 @@ class Story {
       this.listedIds.add(id);
       expect(groupOf(secret)).to.equal(id);
       expect(secret).not.to.contain('forged');
+    }
+
+    const formerKey = this.#vaultKeys.get(device);
+    this.#vaultKeys.set(device, device.vaultKey);
+    if (formerKey && formerKey !== device.vaultKey) {
+      this.counts.move += 1;
+      this.endedKeys.add(formerKey);
+      expect(this.world.deletedVaults, 'a former code has ended').to.include(formerKey);
     }
 
     for (const id of this.edited.get(device)!) {
@@ -108,8 +123,21 @@ class Story {
       () => (device.isOnline = true),
       () => device.page.show(),
       () => this.#harmVault(),
+      () => this.#pair(device),
     ];
     return random.pick(actions)();
+  }
+
+  /** Opens the code of one of the three devices, or of a new one. */
+  async #pair({ links }: Device): Promise<void> {
+    const { random } = this.world.sim;
+    const isNew = random.below(2) === 0;
+    const { page } = isNew ? new Device(this.world) : random.pick(this.devices);
+    if (isNew) this.newcomerIds.push(page.links.state.id);
+
+    const code = await Promise.race([page.links.pairingCode(), page.crashed]);
+    if (isNew) page.crash();
+    if (code) await links.pair(code, AGREE);
   }
 
   #harmVault(): void {
@@ -128,6 +156,7 @@ async function run(world: World): Promise<void> {
   for (const device of devices) await device.links.create('before pairing');
   for (const device of devices.slice(1)) await device.pairWith(devices[0]!);
 
+  for (const device of devices) story.check(device);
   await Promise.all(devices.map(device => story.live(device)));
 
   const exchange = async (): Promise<void> => {
@@ -138,6 +167,12 @@ async function run(world: World): Promise<void> {
       story.check(device);
     }
   };
+  await exchange();
+  for (const { vaultKey } of devices) {
+    expect(story.endedKeys, 'an ended code stays ended').not.to.include(vaultKey);
+  }
+
+  for (const device of devices.slice(1)) await device.pairWith(devices[0]!);
   await exchange();
   for (const device of devices) {
     for (const { secret, title, isLeft } of device.links.state.groups) {
@@ -151,7 +186,7 @@ async function run(world: World): Promise<void> {
     groups: state.groups.filter(({ isLeft }) => !isLeft).map(group => ({ ...group, unsent: 0 })),
   }));
   for (const other of others) expect(other).to.eql(first);
-  expect(first!.ids).to.have.members(formerIds);
+  expect(first!.ids.filter(id => !story.newcomerIds.includes(id))).to.have.members(formerIds);
 
   const finalIds = first!.groups.map(({ id }) => id);
   expect(finalIds).to.include.members([...story.listedIds.difference(story.leftIds)]);
@@ -159,10 +194,9 @@ async function run(world: World): Promise<void> {
     expect([secret, hasEnded]).to.eql([world.secretOf(id), false]);
   }
 
+  const vault = JSON.stringify(world.vaults.get(devices[0]!.vaultKey!));
   for (const id of story.listedIds.difference(new Set(finalIds))) {
-    expect(JSON.stringify([...world.vaults]), 'the vault has no secret of it').not.to.contain(
-      `${id}.`,
-    );
+    expect(vault, 'the vault has no secret of it').not.to.contain(`${id}.`);
     for (const device of devices.filter(each => !story.edited.get(each)!.has(id))) {
       expect(device.data.has(id), 'a group that was left is erased').to.equal(false);
       expect(device.storedText).not.to.contain(`${id}.`);

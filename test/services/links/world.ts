@@ -2,6 +2,8 @@
 // rings here are models. `test/system/tabs/services/my-groups.test.ts` runs the list on real ones.
 import { TabringError, type JoinOptions, type Tabring } from '../../../src/index.ts';
 import { toHex } from '../../../src/kit/bytes.ts';
+import { bitsOfCode } from '../../../src/services/links/codes.ts';
+import type { Device as Stored } from '../../../src/services/links/device-store.ts';
 import { Links } from '../../../src/services/links/links.ts';
 import type { Counts, Place, Rings, Site } from '../../../src/services/links/site.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
@@ -27,6 +29,8 @@ export class World {
   /** The secrets of each group. The last one works. */
   readonly groups = new Map<string, string[]>();
   readonly vaults = new Map<string, { value?: unknown; isDeleted?: true }>();
+  /** The vaults that have ever been deleted, also if a backup has brought them back. */
+  readonly deletedVaults = new Set<string>();
   refusesVaults = false;
 
   constructor(seed: number) {
@@ -45,6 +49,15 @@ export class World {
   changeSecret(id: string): string {
     this.groups.get(id)!.push(this.newSecretOf(id));
     return this.secretOf(id);
+  }
+
+  /** Copies the personal vaults. Returns a function that restores the copy. */
+  backUp(): () => void {
+    const copy = structuredClone(this.vaults);
+    return () => {
+      this.vaults.clear();
+      for (const [key, vault] of structuredClone(copy)) this.vaults.set(key, vault);
+    };
   }
 
   settle(): Promise<void> {
@@ -69,6 +82,8 @@ export class Device {
   isFull = false;
   clockOffsetMs: number;
   personalJoinCount = 0;
+  /** One request fails, after this many further ones. */
+  requestsLeft = Infinity;
 
   constructor(world: World, clockOffsetMs = 0) {
     this.world = world;
@@ -86,6 +101,12 @@ export class Device {
 
   get storedText(): string {
     return [...this.stored.values()].join();
+  }
+
+  /** The key in `world.vaults` of the code that is stored. */
+  get vaultKey(): string | undefined {
+    const code = (JSON.parse(this.storedText) as Stored).pairing?.code;
+    return code && this.page.rings.secretOf(bitsOfCode(code));
   }
 
   reload(): void {
@@ -193,7 +214,9 @@ export class Page {
 
   async request(): Promise<void> {
     await this.step();
-    if (!this.device.isOnline) throw failure('signaling-unreachable');
+    this.device.requestsLeft -= 1;
+    if (!this.device.isOnline || this.device.requestsLeft === -1)
+      throw failure('signaling-unreachable');
   }
 
   #count(): void {
@@ -347,6 +370,7 @@ class ModelRing extends EventTarget {
   async deleteVault(): Promise<void> {
     await this.#vault();
     this.#world.vaults.set(this.#secret, { isDeleted: true });
+    this.#world.deletedVaults.add(this.#secret);
     await this.#page.request();
   }
 

@@ -8,7 +8,13 @@ import { linksTexts } from '../../../elements/texts/links.ts';
 import { Translator } from '../../../elements/texts/translator.ts';
 import { codeOf, imported, messageOf } from '../../../kit/errors.ts';
 import { findSecret, isOfReadLink, isPairingCode } from '../codes.ts';
-import { openLinks, type Links, type LinksState, type ListedGroup } from '../index.ts';
+import {
+  openLinks,
+  type Links,
+  type LinksState,
+  type ListedGroup,
+  type PairQuestion,
+} from '../index.ts';
 import { hasPasskeys } from '../passkey.ts';
 import type { QrCode } from './qr-code.ts';
 import { styles } from './styles.ts';
@@ -103,6 +109,8 @@ export class RingLinks extends BaseElement {
     if (!shown) return nothing;
 
     const lasting = shown.error?.code === 'store-failed' ? 'links.notStored' : undefined;
+    // A device that takes another code has none for a moment.
+    const isCutOff = shown.hasLostPairing && !this.#isBusy;
     return html`<div class="all">
       ${this.#renderQuestion()} ${this.#renderGroups(shown.groups)}
       <form part="paste" @submit=${this.#onPaste}>
@@ -114,6 +122,7 @@ export class RingLinks extends BaseElement {
       </form>
       <div role="status">
         ${this.#renderNotice(notice ?? (lasting && { key: lasting, isProblem: true }))}
+        ${this.#renderNotice(isCutOff ? { key: 'links.lostPairing', isProblem: true } : undefined)}
       </div>
       ${this.#renderDevices(shown)}
     </div>`;
@@ -237,6 +246,8 @@ export class RingLinks extends BaseElement {
 
     const window = windowOf(this);
     const unsubscribe = links.subscribe(shown => {
+      // "This device is paired" must not stay beside the news that it is not.
+      if (shown.hasLostPairing && !this.#isBusy && !this.notice?.isProblem) this.notice = undefined;
       this.shown = shown;
       if (!shown.isPaired) this.pairing = undefined;
     });
@@ -285,9 +296,16 @@ export class RingLinks extends BaseElement {
   };
 
   #pair(code: string): void {
-    const confirm = (count: number): Promise<boolean> => {
-      const groups = count > 0 ? ` ${this.#texts.text('links.askPairGroups', { count })}` : '';
-      return this.#ask(this.#texts.text('links.askPair') + groups, 'links.pair');
+    const confirm = ({
+      groupCount: count,
+      endsCode,
+      endsPasskey,
+    }: PairQuestion): Promise<boolean> => {
+      const keys: Key[] = ['links.askPair'];
+      if (count > 0) keys.push('links.askPairGroups');
+      if (endsCode) keys.push('links.askEndCode');
+      if (endsPasskey) keys.push('links.askEndPasskey');
+      return this.#ask(keys.map(key => this.#texts.text(key, { count })).join(' '), 'links.pair');
     };
     void this.#run(async links =>
       (await links.pair(code, { confirm })) ? 'links.didPair' : undefined,
@@ -306,7 +324,10 @@ export class RingLinks extends BaseElement {
     this.pairing = { url, ...qrCodeOf(url) };
   };
 
-  readonly #usePasskey = async (links: Links): Promise<Key> => {
+  readonly #usePasskey = async (links: Links): Promise<Key | undefined> => {
+    const { isPaired } = links.state;
+    if (isPaired && !(await this.#ask(this.#texts.text('links.askEndCode')))) return undefined;
+
     await links.pairByPasskey();
     this.pairing = undefined;
     return 'links.didPair';

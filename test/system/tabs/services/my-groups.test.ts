@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { cpSync, rmSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import type { Page } from 'playwright-core';
+import { temporaryFolder } from '../../../support/runner/built.ts';
 import { assertAccessible } from '../accessible.ts';
 import { NO_GRACE, withBrowser, type Lab, type TabBrowser } from '../harness.ts';
 
@@ -113,8 +115,67 @@ describe("a person's groups", () => {
 
       await laptop.evaluate('links.unpair()');
       await phone.evaluate('links.sync()');
+      await sees(phone, 'This device is no longer paired.');
       await press(phone, 'Use my passkey');
       await sees(phone, 'This pairing link or passkey no longer works.');
+    }));
+
+  it('end a former code and its passkey when a paired device opens another link', () =>
+    withBrowser(NO_GRACE, async (browser, lab) => {
+      const phone = await newDevice(browser, startPageOf(lab));
+      const clearPhone = await addAuthenticator(phone);
+      await press(phone, 'Create a passkey');
+      await sees(phone, 'The passkey is ready.');
+
+      const tablet = await newDevice(browser, await pairingLinkOf(phone));
+      assert.doesNotMatch(await tablet.getByRole('alertdialog').innerText(), /pair again/);
+      await press(tablet, 'Pair this device');
+      await sees(tablet, 'This device is paired.');
+
+      const laptop = await newDevice(browser, startPageOf(lab));
+      await phone.goto(await pairingLinkOf(laptop));
+      await sees(phone, 'must pair again. Your passkey will stop working too.');
+      await press(phone, 'Pair this device');
+      await sees(phone, 'This device is paired.');
+      await phone.evaluate('links.sync()');
+
+      await tablet.evaluate('links.sync()');
+      await sees(tablet, 'This device is no longer paired.');
+      assert.equal(await tablet.getByText('This device is paired.').count(), 0);
+      await assertAccessible(tablet, 'unpaired');
+
+      await clearPhone();
+      await pairingLinkOf(phone);
+      await press(phone, 'Use my passkey');
+      await sees(phone, 'This ends your earlier pairing link.');
+      await press(phone, 'Continue');
+      await sees(phone, 'This pairing link or passkey no longer works.');
+      assert.equal(await phone.evaluate('links.sync().then(() => links.state.isPaired)'), true);
+    }));
+
+  it('keep a code ended that a backup of the server brings back', () =>
+    withBrowser(NO_GRACE, async (browser, lab) => {
+      const backup = temporaryFolder();
+      const laptop = await newDevice(browser, startPageOf(lab));
+      const link = await pairingLinkOf(laptop);
+      await laptop.goto('about:blank');
+      await lab.stopSignaling();
+      cpSync(lab.vaultsFolder, backup, { recursive: true });
+      await lab.startSignaling();
+
+      await laptop.goto(startPageOf(lab));
+      await laptop.evaluate('links.unpair()');
+      await laptop.goto('about:blank');
+      await lab.stopSignaling();
+      rmSync(lab.vaultsFolder, { recursive: true });
+      cpSync(backup, lab.vaultsFolder, { recursive: true });
+      await lab.startSignaling();
+
+      await laptop.goto(startPageOf(lab));
+      await laptop.evaluate('links.sync()');
+      const finder = await newDevice(browser, link);
+      await press(finder, 'Pair this device');
+      await sees(finder, 'This pairing link or passkey no longer works.');
     }));
 
   it("give nothing to a stranger whose pairing link is only opened, and take an application's own list", () =>
