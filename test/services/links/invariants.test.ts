@@ -417,6 +417,7 @@ describe("a person's list", () => {
           const tablet = new Device(world);
           await tablet.pairWith(laptop);
           const code = await laptop.links.pairingCode();
+          await world.settle();
           const restore = world.backUp();
           await laptop.links.unpair();
           await laptop.visit(secret, 'Lisbon', ring => laptop.links.change(ring));
@@ -428,6 +429,7 @@ describe("a person's list", () => {
           laptop.reload();
           await world.settle();
 
+          expect([tablet, phone].map(({ links }) => links.state.isPaired)).to.eql([true, true]);
           await tablet.visit(world.secretOf(id), 'Lisbon');
           await exchange(tablet, phone);
           expect(phone.storedText).not.to.contain(world.secretOf(id));

@@ -215,8 +215,8 @@ export class Page {
   async request(): Promise<void> {
     await this.step();
     this.device.requestsLeft -= 1;
-    if (!this.device.isOnline || this.device.requestsLeft === -1)
-      throw failure('signaling-unreachable');
+    const isLost = this.device.requestsLeft === -1;
+    if (!this.device.isOnline || isLost) throw failure('signaling-unreachable');
   }
 
   #count(): void {
