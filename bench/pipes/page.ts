@@ -5,6 +5,7 @@ const BARE_BUFFER_BYTES = 256 * 1024;
 
 const signaling = new URLSearchParams(location.search).get('signaling') ?? undefined;
 const ring = await Tabring.join({
+  replicationDegree: 4, // The benchmark waits for that number of cells.
   network: 'pipes',
   signaling,
   role: 'member',

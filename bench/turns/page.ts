@@ -5,7 +5,8 @@ import { timed } from '../others/pages/clock.ts';
 const VALUE = 'x'.repeat(100);
 const ROW_COUNT = 100;
 
-const ring = await Tabring.join({ network: 'turns', placement: 'spread' });
+// Earlier versions have four replicas by default.
+const ring = await Tabring.join({ network: 'turns', placement: 'spread', replicationDegree: 4 });
 
 const CALLS = {
   put: i => ring.put(`key ${i}`, VALUE),

@@ -28,6 +28,7 @@ const REPORT_MS = 80;
 
 const version = localStorage.getItem('version') ?? '1';
 const ring = await Tabring.join({
+  replicationDegree: 4, // The benchmark waits for that number of cells.
   network: 'managed',
   role: 'member',
   placement: 'spread',
