@@ -106,6 +106,13 @@ export const setupOf =
     };
   };
 
+/** Of calls that overlap, any may be the first. Fails unless the stored bytes are those of one of them. */
+function firstOf(given: readonly Uint8Array[], stored: Uint8Array | null): Uint8Array {
+  const first = given.find(bytes => stored && Buffer.compare(bytes, stored) === 0);
+  assert.ok(first, 'the stored bytes are those of no call');
+  return first;
+}
+
 /** What `StoredLog` promises, also if the server restarts before each step. */
 export function describeStoredLog(name: string, setUp: Setup): void {
   describeSteps(name, setUp);
@@ -166,13 +173,16 @@ function describeSteps(name: string, setUp: Setup): void {
 
     test('keeps the first blob of a name, until it is deleted', async ({ log, reopen }) => {
       await fill(log);
-      await Promise.all([log.putBlob(A, LARGE_BLOB), log.putBlob(A, NEXT), log.putBlob(B, NEXT)]);
+      await log.putBlob(A, LARGE_BLOB);
+      await Promise.all([log.putBlob(B, LARGE_BLOB), log.putBlob(B, NEXT)]);
+      const first = firstOf([LARGE_BLOB, NEXT], await log.getBlob(B));
+
       const again = await reopen();
       await again.putBlob(A, NEXT);
-      assert.deepEqual((await contentsOf(again)).blobs, { [A]: LARGE_BLOB, [B]: NEXT });
+      assert.deepEqual((await contentsOf(again)).blobs, { [A]: LARGE_BLOB, [B]: first });
       await again.deleteBlobs([A, blobNameOf('unknown')]);
       assert.equal(await again.getBlob(A), null);
-      assert.deepEqual((await contentsOf(await reopen())).blobs, { [B]: NEXT });
+      assert.deepEqual((await contentsOf(await reopen())).blobs, { [B]: first });
     });
 
     test('serves blobs before it is opened', async ({ log }, start) => {
@@ -245,8 +255,11 @@ function describeSteps(name: string, setUp: Setup): void {
       const { files } = await fill(log);
       const freeBytes = await files.freeBytes();
       await Promise.all([files.put(A + A, PIECE), files.put(A + A, NEXT), files.put(A + B, NEXT)]);
+      const first = firstOf([PIECE, NEXT], await files.get(A + A));
+
       const again = (await reopen()).files;
-      assert.deepEqual([await again.get(A + A), await again.get(B + A)], [PIECE, null]);
+      await again.put(A + A, first === PIECE ? NEXT : PIECE);
+      assert.deepEqual([await again.get(A + A), await again.get(B + A)], [first, null]);
       await again.delete([A + A, B + B]);
       assert.equal(await again.freeBytes(), freeBytes - NEXT.length - BLOB_COST_BYTES);
       assert.deepEqual(await (await reopen()).files.list('', ''), [A + B]);
