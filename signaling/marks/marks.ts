@@ -57,7 +57,7 @@ export async function openMarks(
 
 /** Throws unless this is the name of a network. */
 export function checkMarkedName(name: string): string {
-  if (v.is(networkName, name)) return name;
+  if (v.safeParse(networkName, name, { abortEarly: true }).success) return name;
   throw new Error(`always-on must be a network name of 1 to 128 characters, got "${name}"`);
 }
 
