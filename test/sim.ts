@@ -50,6 +50,7 @@ checks, model, turnover and watchers. The layers and their options:
     --log           print each arrival, departure, write and change of lineage
   vault             transactions while the runner of a vault is cut off or crashes, and the server restarts
   newcomers         the faults of vault, with offline rows, and new devices that write at once
+  votes             those of newcomers, with lost votes, and edits that must commit once and in order
   rest              the same, with a quiet spell before each fault, so that it finds the tabs at rest
   founding          devices with default options come, go and lose their storage; no second network may confirm a write
   outage            browsers without a vault reload while the signaling server is down
@@ -228,6 +229,9 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   },
   newcomers: {
     run: async seed => (await import('./runtime/vault/storm.ts')).runWithNewcomers(seed),
+  },
+  votes: {
+    run: async seed => (await import('./runtime/vault/storm.ts')).runWithEdits(seed),
   },
   rest: {
     run: async seed => (await import('./runtime/vault/storm.ts')).runWithQuietSpells(seed),

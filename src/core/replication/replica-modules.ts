@@ -42,6 +42,7 @@ import type { RestoredReplicas } from './restored-replicas.ts';
 import { Fences } from './snapshot/fences.ts';
 import { Confirmations } from './views/confirmations.ts';
 import { LastCopies } from './views/last-copies.ts';
+import { VaultRuns } from './content/vault-runs.ts';
 import { LastWords } from './views/last-words.ts';
 import type { Placement } from './views/placement.ts';
 import { ViewFinder } from './views/view-finder.ts';
@@ -220,6 +221,7 @@ export class ReplicaModules {
       config,
       locks,
       fences: new Fences(() => this.parts),
+      vaultRuns: new VaultRuns(),
       backoff: new Backoff({ ring, slots, router }, out => this.#onResumed(out)),
       holder: () => placing?.roster.holder ?? null,
       standby: () => this.standby,

@@ -5,6 +5,7 @@ import type { Backoff } from './backoff.ts';
 import type { ItemTable } from './content/item-table.ts';
 import type { LargeValues, ValueDisk } from './content/large-values.ts';
 import type { ElementRange } from './content/partition-key.ts';
+import type { VaultRuns } from './content/vault-runs.ts';
 import type { Version } from './content/version.ts';
 import type { Confirmations } from './views/confirmations.ts';
 import type { LastWords } from './views/last-words.ts';
@@ -55,6 +56,7 @@ export type ReplicaParts = {
   readonly locks: LockTable;
   readonly fences: Fences;
   readonly backoff: Backoff;
+  readonly vaultRuns: VaultRuns;
   readonly config: ReplicaConfig;
   /** The peer that holds the cells of this browser, if that is another one. */
   holder(): PeerId | null;

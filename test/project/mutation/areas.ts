@@ -58,7 +58,14 @@ import { crowdsArea, turnsArea } from './turns.ts';
 import { turnoverArea } from './turnover.ts';
 import { vaultAgeArea } from './vault-age.ts';
 import { vaultCopyArea } from './vault-copy.ts';
-import { restArea, vaultArea, vaultFilesArea, vaultForksArea, vaultStoreArea } from './vault.ts';
+import {
+  restArea,
+  vaultArea,
+  vaultFilesArea,
+  vaultForksArea,
+  vaultStoreArea,
+  vaultTripsArea,
+} from './vault.ts';
 import { versionsArea } from './versions.ts';
 import { viewsArea } from './views.ts';
 
@@ -105,6 +112,7 @@ export const AREAS: readonly Area[] = [
   backoffArea,
   outageArea,
   vaultArea,
+  vaultTripsArea,
   restArea,
   vaultForksArea,
   vaultStoreArea,

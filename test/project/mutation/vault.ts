@@ -39,6 +39,64 @@ export const vaultArea: Area = {
   }),
 };
 
+/** What makes it safe to save round trips beside a vault. */
+export const vaultTripsArea: Area = {
+  name: 'vault-trips',
+  tests: ['test/runtime/vault/short-cuts.sim.test.ts'],
+  mutants: mutantsOf({
+    'src/runtime/vault/vault-connection.ts': {
+      'early-open-holds-in-any-term': {
+        source: `early?.term === request.term ? early`,
+        replacement: `early ? early`,
+        why: 'A runner begins from a log that lacks the records of the terms in between.',
+      },
+    },
+    'src/core/transaction/transactions.ts': {
+      'vault-decides-before-its-vote-is-durable': {
+        source: `this.#parts.replicas.whenKept(() => this.#decideAlone(id))`,
+        replacement: `this.#decideAlone(id)`,
+        why: 'Observers hear of a commit that the next run of the vault lacks.',
+      },
+      'sole-vote-is-sent-once': {
+        source: `part?.outcome && this.#soleOutcome(id)`,
+        replacement: `part?.outcome && false`,
+        why: 'A lost vote costs a ballot.',
+      },
+      'stored-vote-waits-for-a-takeover': {
+        source: `this.#parts.after(0, () => this.#decideAlone(id))`,
+        replacement: `this.#parts.after(0, () => {})`,
+        why: 'The next visitor waits for the locks of a runner that has left.',
+      },
+      'vote-names-no-run': {
+        source: `this.#parts.replicas.vaultRuns.meet(sender, delivery.incarnation);`,
+        replacement: ``,
+        why: 'A tab reads from a run that lacks its last commit.',
+      },
+    },
+    'src/core/transaction/manager.ts': {
+      'ballot-raises-no-doubt': {
+        source: `this.#parts.replicas.vaultRuns.doubt();`,
+        replacement: `void 0;`,
+        why: 'A tab that has missed the vote reads from a run that may lack its commit.',
+      },
+    },
+    'src/core/replication/content/vault-runs.ts': {
+      'replaced-runner-answers-monotonic-reads': {
+        source: `self.incarnation >= incarnationMin`,
+        replacement: `incarnationMin < Infinity`,
+        why: 'A copy is read from a replaced runner, and lacks a confirmed edit.',
+      },
+    },
+    'src/services/collections/local/offline/synchronizer.ts': {
+      'edits-of-other-tabs-count-as-heard': {
+        source: `meta.settled > this.#heardPosition`,
+        replacement: `false`,
+        why: 'A replaced runner takes the confirmed edits of another tab out of their copy.',
+      },
+    },
+  }),
+};
+
 /** When a peer may rest, and what still holds meanwhile. (src/core/peer/rest.ts) */
 export const restArea: Area = {
   name: 'rest',

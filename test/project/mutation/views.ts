@@ -204,8 +204,8 @@ const proposers = mutantsOf({
   },
   'src/core/replication/views/steward.ts': {
     'change-left-to-a-dead-proposer': {
-      source: `    if (late.size > 0) this.#changer.start(late, out);`,
-      replacement: `    if (late.size > 65_536) this.#changer.start(late, out);`,
+      source: `    if (late.size > 0) this.#changer.start(late, out, { halves });`,
+      replacement: `    if (late.size > 65_536) this.#changer.start(late, out, { halves });`,
       why: 'Cells that froze for a proposer that is gone stay frozen.',
     },
   },

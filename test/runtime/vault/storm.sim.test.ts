@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { runStorm, runWithNewcomers, runWithQuietSpells } from './storm.ts';
+import { runStorm, runWithEdits, runWithNewcomers, runWithQuietSpells } from './storm.ts';
 import { seedsTo } from '../../support/scale.ts';
 
 describe('transactions with a vault under faults', () => {
@@ -21,6 +21,15 @@ describe('transactions with a vault under faults', () => {
       expect(violations).to.eql([]);
       expect(counts['committed']).to.be.above(10);
       expect(counts['firstCopies']).to.be.above(0);
+    });
+  }
+
+  for (const seed of seedsTo(5)) {
+    it(`commit each edit once and in order, although votes get lost (seed ${seed})`, async () => {
+      const { violations, counts } = await runWithEdits(seed);
+      expect(violations).to.eql([]);
+      expect(counts['edits']).to.be.above(10);
+      expect(counts['lostVotes']).to.be.above(0);
     });
   }
 

@@ -5,18 +5,30 @@
 // With newcomers, the lists are rows of an offline collection, so that transactions read them from observations. A new
 // device joins with `localFirst` after each fault, and writes at once. In the end each copy must have the ring's rows.
 //
+// With edits, a tenth of the vault's votes get lost, and each visit also appends numbers to a row through its outbox. Each
+// number must commit once and in order, and the copy must never lack a confirmed one.
+//
 // With quiet spells, all work stops before each fault until the tabs rest. Each person goes on at some time after it.
+import { isVaultPeer } from '../../../src/core/kernel/vault-peer.ts';
+import type { PeerMessage } from '../../../src/core/peer/protocol.ts';
 import { TabringError, type Tabring, type Transaction } from '../../../src/index.ts';
 import type { ListOp, ListTransaction } from '../../simulation/checkers/list-history.ts';
 import { checkSerializability } from '../../simulation/checkers/serializability.ts';
-import { collection, outbox, type Collection } from '../../../src/services/collections/index.ts';
+import {
+  actions,
+  collection,
+  outbox,
+  type Collection,
+} from '../../../src/services/collections/index.ts';
 import type { StoredLog } from '../../../src/runtime/vault/server/stored-log.ts';
+import type { SimulationOptions } from '../../../src/simulation/index.ts';
 import { degreeOf } from '../../support/degree.ts';
 import type { StormReport } from '../../support/storm.ts';
 import { DAY_MS, Home, isResting, isRunner } from './home.ts';
 
 const KEYS = ['a', 'b', 'c'];
 const FAULT_COUNT = 6;
+const LOST_VOTE_SHARE = 0.1;
 
 /** The time after the last fault in which the rings must have merged. */
 const HEAL_MS = 30_000;
@@ -53,6 +65,9 @@ class VaultStorm {
   readonly #placement;
   readonly #hasNewcomers: boolean;
   readonly #hasQuietSpells: boolean;
+  readonly #hasEdits: boolean;
+  /** By the id of a visit's row, how many of its numbers the outbox has confirmed. */
+  readonly #confirmedCounts = new Map<string, number>();
   /** In a quiet spell: when each person goes on. */
   readonly #quietUntilMs = new Map<Tabring, number>();
   /** The rows that newcomers have inserted, and that their outboxes have confirmed. */
@@ -60,11 +75,17 @@ class VaultStorm {
   #nextElement = 0;
   #isOver = false;
 
-  constructor(seed: number, { hasNewcomers = false, hasQuietSpells = false } = {}) {
+  constructor(
+    seed: number,
+    { hasNewcomers = false, hasQuietSpells = false, hasEdits = false } = {},
+  ) {
+    this.#hasEdits = hasEdits;
     this.#hasNewcomers = hasNewcomers;
     this.#hasQuietSpells = hasQuietSpells;
     const network = { latency: { type: 'uniform', minMs: 5, maxMs: 60 } } as const;
-    this.home = new Home({ seed, network, degree: degreeOf(seed) });
+    const tamper: SimulationOptions['tamper'] = (from, _, message) =>
+      isVaultPeer(from.id) && this.#losesVote(message) ? null : message;
+    this.home = new Home({ seed, network, degree: degreeOf(seed), ...(hasEdits && { tamper }) });
     this.#random = this.home.sim.random.fork();
     this.#placement = seed % 5 === 0 ? ('spread' as const) : ('auto' as const);
   }
@@ -209,9 +230,50 @@ class VaultStorm {
       await outbox(ring).flush();
       this.#guests.push(id);
     };
-    greet().catch((error: unknown) => {
-      if (this.#rings.has(ring) && this.home.sim.isOpen(ring)) this.violations.push(String(error));
+    greet().catch((error: unknown) => this.#onFailure(ring, error));
+  }
+
+  /** The calls of a page that has ended may fail. */
+  #onFailure(ring: Tabring, error: unknown): void {
+    if (this.#rings.has(ring) && this.home.sim.isOpen(ring)) this.violations.push(String(error));
+  }
+
+  #losesVote(message: PeerMessage): boolean {
+    const isVote = message.type === 'route.forward' && message.payload.type === 'transaction.vote';
+    const isLost = isVote && !this.#isOver && this.#random.next() < LOST_VOTE_SHARE;
+    if (isLost) this.#count('lostVotes');
+    return isLost;
+  }
+
+  async #keepEditing(ring: Tabring): Promise<void> {
+    const rows = rowsOf(ring);
+    const { append } = actions(ring, 'numbers', {
+      async append(tx, { id, number }: { id: string; number: number }) {
+        const list = (await rows.in(tx).get(id))?.list ?? [];
+        await rows.in(tx).put({ id, list: [...list, number] });
+      },
     });
+    const id = `visit ${this.#confirmedCounts.size}`;
+    this.#confirmedCounts.set(id, 0);
+
+    const edit = async (number: number): Promise<void> => {
+      await append({ id, number }).committed;
+      this.#confirmedCounts.set(id, Math.max(number + 1, this.#confirmedCounts.get(id) ?? 0));
+      this.#count('edits');
+      this.#checkNumbers(ring.id, await rows.localRows(), id, number + 1);
+    };
+    for (let number = 0; !this.#isOver && this.home.sim.isOpen(ring);) {
+      const end = number + this.#random.pick([1, 1, 1, 1, 1, 1, 1, 3, 3, 40]);
+      while (number < end) edit(number++).catch((error: unknown) => this.#onFailure(ring, error));
+      await new Promise<void>(resolve => ring.after(this.#random.between(0, 6_000), resolve));
+    }
+  }
+
+  /** The row must have the numbers from 0 on, and at least so many. */
+  #checkNumbers(place: string, rows: readonly Row[], id: string, countMin: number): void {
+    const list = rows.find(row => row.id === id)?.list ?? [];
+    if (list.length >= countMin && list.every((number, at) => number === at)) return;
+    this.violations.push(`${place} has [${list.join()}] for the ${countMin} edits of ${id}`);
   }
 
   async #checkCopies(): Promise<void> {
@@ -221,6 +283,9 @@ class VaultStorm {
       const rows = await ring.transaction(tx => rowsOf(ring).in(tx).where({}).all());
       const lost = this.#guests.filter(guest => !rows.some(({ id }) => id === guest));
       if (lost.length > 0) this.violations.push(`confirmed rows are lost: ${lost.join()}`);
+      for (const [id, count] of this.#confirmedCounts) {
+        this.#checkNumbers('the ring', rows, id, count);
+      }
       if (copied !== textOf(rows)) this.violations.push(`${ring.id} has another copy: ${copied}`);
     }
   }
@@ -234,6 +299,9 @@ class VaultStorm {
     );
     this.#rings.add(ring);
     if (this.#hasNewcomers) rowsOf(ring);
+    if (this.#hasEdits) {
+      this.#keepEditing(ring).catch((error: unknown) => this.#onFailure(ring, error));
+    }
     const work = async (): Promise<void> => {
       while (!this.#isOver && sim.isOpen(ring)) {
         const keys = this.#random.sample(KEYS, 1 + this.#random.below(2));
@@ -320,6 +388,10 @@ export async function runStorm(seed: number): Promise<StormReport> {
 
 export async function runWithNewcomers(seed: number): Promise<StormReport> {
   return report(new VaultStorm(seed, { hasNewcomers: true }));
+}
+
+export async function runWithEdits(seed: number): Promise<StormReport> {
+  return report(new VaultStorm(seed, { hasNewcomers: true, hasEdits: true }));
 }
 
 /** Every third seed has plain keys, and no newcomers. */

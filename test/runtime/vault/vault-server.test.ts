@@ -58,6 +58,38 @@ function newVault() {
 }
 
 describe('VaultServer', () => {
+  describe('asked to open the log', () => {
+    it('adds the records from the nearest number that it has, up to the size', async () => {
+      const { log, connect } = newVault();
+      Object.assign(log, { first: 5, records: [5, 6, 7].map(recordOf) });
+      const ann = await connect();
+      const open = (more: object) => ann.run({ type: 'open', ...more });
+
+      expect(await open({})).to.deep.include({ first: 5, last: 7, records: [] });
+      expect(await open({ from: 6 })).to.deep.include({ from: 6, records: [6, 7].map(recordOf) });
+      expect(await open({ from: 9 })).to.deep.include({ from: 7, records: [recordOf(7)] });
+      expect(await open({ from: 0, bytesMax: 1 })).to.deep.include({
+        from: 5,
+        records: [recordOf(5)],
+      });
+
+      log.records = [];
+      expect(await open({ from: 6 })).to.deep.include({ last: 0, records: [] });
+    });
+
+    it('serves an early request only to the runner, and names its term', async () => {
+      const { connect } = newVault();
+      const [ann, bob] = [await connect(), await connect()];
+      const early = { type: 'open', term: 0, isEarly: true, from: 0 };
+      expect(await ann.ask(early)).to.deep.include({ term: 1, records: [recordOf(1)] });
+      expect(await bob.ask(early)).to.equal('superseded');
+
+      await bob.claim();
+      expect(await ann.ask(early)).to.equal('superseded');
+      expect(await bob.ask(early)).to.include({ term: 2 });
+    });
+  });
+
   describe('with a staged generation', () => {
     it('serves the old log until the commit, and then the new one with its blobs', async () => {
       const { log, connect } = newVault();

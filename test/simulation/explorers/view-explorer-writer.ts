@@ -1,3 +1,4 @@
+import { VaultRuns } from '../../../src/core/replication/content/vault-runs.ts';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { ItemTable } from '../../../src/core/replication/content/item-table.ts';
 import { LargeValues } from '../../../src/core/replication/content/large-values.ts';
@@ -74,6 +75,7 @@ export class ExploredWriter implements ExploredNode {
     const ring = new RingState({ peer: cast.peer, incarnation: 1, position: toId(0) });
     const slots = this.#slots;
     const parts: ReplicaParts = {
+      vaultRuns: new VaultRuns(),
       ring,
       placement,
       lastWords: new LastWords({ ring, slots, placement }, null, () => undefined),

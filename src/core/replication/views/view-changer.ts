@@ -80,7 +80,7 @@ type Attempt = {
 type Pause = { readonly base: View; readonly untilMs: number; readonly failureCount: number };
 
 export type StartOptions = {
-  /** By slot, the replicas of the senior's half. The caller has checked that they may choose the view. */
+  /** By slot, the replicas of the senior's half, or a majority of own ones. The caller has checked that they may choose the view. */
   readonly halves?: ReadonlyMap<number, readonly number[]>;
   /** The changes can wait, so they must not preempt those of other proposers: see `ProposerLeases`. */
   readonly takesTurns?: boolean;

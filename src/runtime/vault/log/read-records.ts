@@ -23,6 +23,8 @@ export type Range = { readonly first: number; readonly last: number };
 export type RecordSources = {
   /** Asks the server for some records from this number on. */
   fetch(from: number, bytesMax: number): Promise<readonly Uint8Array[]>;
+  /** The records from this number on that the server has sent already. */
+  readonly opened?: (from: number) => readonly Uint8Array[];
   readonly usesCache: boolean;
   readonly onProgress?: ((share: number) => void) | undefined;
   readonly onWrite?: ((entries: readonly Entry[]) => void) | undefined;
@@ -32,7 +34,7 @@ export function isUnusable(error: unknown): error is TabringError {
   return error instanceof TabringError && error.code === 'vault-unusable';
 }
 
-/** The last record always comes from `fetch`. Each names the one before it, so that verifies the cached ones too. */
+/** The last record always comes from the server. Each names the one before it, so that verifies the cached ones too. */
 export async function readRecords(
   site: LogSite,
   { first, last }: Range,
@@ -61,16 +63,20 @@ export async function fetchRecords(
   site: LogSite,
   content: LogContent,
   last: number,
-  { fetch, onProgress, onWrite }: Omit<RecordSources, 'usesCache'>,
+  { fetch, opened, onProgress, onWrite }: Omit<RecordSources, 'usesCache'>,
 ): Promise<void> {
   const cipher = new RecordCipher(site);
   const { environment } = site;
   const before = content.last;
   for (let bytesMax = FETCH_BYTES; content.last < last;) {
     const askedMs = environment.now();
-    const records = await fetch(content.last + 1, bytesMax);
+    const sent = opened?.(content.last + 1) ?? [];
+    const records = sent.length > 0 ? sent : await fetch(content.last + 1, bytesMax);
     if (records.length === 0) throw unusable(`record ${content.last + 1} is missing`);
-    bytesMax = environment.now() - askedMs < QUICK_MS ? READ_BYTES : FETCH_BYTES;
+
+    // Records that were there already say nothing about the line.
+    const isQuick = sent.length === 0 && environment.now() - askedMs < QUICK_MS;
+    bytesMax = isQuick ? READ_BYTES : FETCH_BYTES;
     await addRecords(cipher, content, records, { onWrite });
     onProgress?.(Math.min(1, (content.last - before) / (last - before)));
   }

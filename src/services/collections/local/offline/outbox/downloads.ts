@@ -1,6 +1,7 @@
 import { within } from '../../../support/waiting.ts';
 import type { Copy } from '../copy/copy.ts';
 import { RingCopy } from '../copy/ring-copy.ts';
+import { isTransient } from '../disk/failures.ts';
 import type { SavedAction } from '../disk/records.ts';
 import type { Round, Sender, SenderPorts } from './sender.ts';
 
@@ -41,11 +42,19 @@ export class Downloads {
     const reading = (this.#reading ??= RingCopy.read(rings).finally(() => {
       this.#reading = undefined;
     }));
-    reading.catch(() => {}); // It is awaited below, unless the round fails before.
-    await this.sendDuring(reading, sending);
-    await reading;
+    const ended = reading.catch(() => {}); // It is awaited below, unless the round fails before.
+    await this.sendDuring(ended, sending);
+    await ended;
+    if (sending.sent.length === countBefore) return reading;
+
     // The reading may have looked for the rows of these actions before their commit.
-    if (sending.sent.length > countBefore) for (const ring of rings) ring.suspect();
+    for (const ring of rings) ring.suspect();
+
+    // It may also have failed in an outage that the commit has outlasted. A failed round would pause, and send again.
+    await reading.catch((error: unknown) => {
+      if (!isTransient(error)) throw error;
+      return this.read(copies, /* isOnline */ false, sending);
+    });
   }
 
   async sendDuring(arrival: Promise<unknown>, { round, sent, send }: Sending): Promise<void> {
