@@ -99,6 +99,7 @@ class SimplePeerNegotiation implements LinkNegotiation {
       if (peer._channel) this.#listen(peer, peer._channel);
       if (peer._pc) refuseFurtherChannels(peer._pc);
       if (isInitiator) offerAtOnce(peer);
+      stopPolling(peer);
       return peer;
     } catch (cause) {
       this.#fail('this browser has no WebRTC, or it is turned off', cause);
@@ -184,6 +185,14 @@ function offerAtOnce(peer: SimplePeer): void {
     peer._isNegotiating = true;
     peer._createOffer();
   };
+}
+
+/**
+ * simple-peer looks every five seconds for a channel that is stuck in `closing`, which would wake a page at rest.
+ * `ChannelPort` finds such a channel with its next frame, such as a ping.
+ */
+function stopPolling(peer: SimplePeer): void {
+  clearInterval(peer._closingInterval ?? undefined);
 }
 
 /** Closes channels that the other side announces, because this side would never read them. */

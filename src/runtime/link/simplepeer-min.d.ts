@@ -19,6 +19,7 @@ declare module 'simple-peer/simplepeer.min.js' {
     /** Undefined when the browser refused to create a connection, and null after the end. */
     readonly _pc: RTCPeerConnection | null | undefined;
     readonly _channel: RTCDataChannel | null;
+    readonly _closingInterval: ReturnType<typeof setInterval> | null;
     _isNegotiating: boolean;
     _createOffer(): void;
 

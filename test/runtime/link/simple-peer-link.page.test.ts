@@ -68,6 +68,44 @@ describe('negotiateSimplePeer', () => {
     await expectWorks(links);
   });
 
+  it('leaves no periodic timer that would wake a page at rest', async () => {
+    const { setInterval, clearInterval } = window;
+    const running = new Set<unknown>();
+    let startedCount = 0;
+    Object.assign(window, {
+      setInterval(callback: () => void, delayMs: number) {
+        const timer = setInterval(callback, delayMs);
+        startedCount += 1;
+        running.add(timer);
+        return timer;
+      },
+      clearInterval(timer: number) {
+        running.delete(timer);
+        clearInterval(timer);
+      },
+    });
+
+    try {
+      await expectWorks((await makePair()).links);
+    } finally {
+      Object.assign(window, { setInterval, clearInterval });
+    }
+    expect([startedCount, running.size]).to.deep.equal([2, 0]);
+  });
+
+  it('ends a link whose channel is stuck in closing with its next message', async () => {
+    const { channels, stop } = recordConnections();
+    const pair = negotiatePair();
+    stop();
+    const [link] = await linksOf(pair);
+    const ending = watchEnd(link);
+
+    Object.defineProperty(channels[0], 'readyState', { value: 'closing' });
+    link.send(filled(10, 1));
+
+    expect(await ending.first).to.equal('closed-by-peer');
+  });
+
   it('opens when signals come in reverse order and twice', async () => {
     const held: (() => void)[] = [];
     const { initiator, responder } = negotiatePair((deliver, data) => {
