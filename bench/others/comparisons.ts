@@ -1,4 +1,6 @@
 import type { Comparison } from './comparison.ts';
+import { FEATURE_LIBRARY, FEATURE_QUESTIONS } from './features/libraries.ts';
+import { FEATURE_MEASURES, measureFeatures } from './features/measure.ts';
 import { LIBRARY, QUESTIONS } from './libraries.ts';
 import { MEASURES, measureRound } from './measure.ts';
 import { OFFLINE_LIBRARY, OFFLINE_QUESTIONS } from './offline/libraries.ts';
@@ -34,4 +36,14 @@ export const OFFLINE: Comparison = {
   questions: OFFLINE_QUESTIONS,
   measures: OFFLINE_MEASURES,
   measureRound: measureOffline,
+};
+
+/** The calls of collections, attachments, the history, views and elements, with few rows and with many. */
+export const FEATURES: Comparison = {
+  marker: 'features',
+  pages: 'features/pages',
+  libraries: FEATURE_LIBRARY,
+  questions: FEATURE_QUESTIONS,
+  measures: FEATURE_MEASURES,
+  measureRound: measureFeatures,
 };

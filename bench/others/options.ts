@@ -1,6 +1,6 @@
 import { chosen, integer, parseArguments, UsageError } from '../../scripts/arguments.ts';
 import type { Comparison } from './comparison.ts';
-import { OFFLINE, RECORDS, TABLES } from './comparisons.ts';
+import { FEATURES, OFFLINE, RECORDS, TABLES } from './comparisons.ts';
 
 const ROUNDS = 3;
 const ROUND_COUNT_MAX = 50;
@@ -15,6 +15,7 @@ Markdown. Nothing leaves the machine, except that the first run installs the oth
 takes some minutes, and the machine should have nothing else to do.
   --tables      measures collections instead, next to tables of ${othersOf(TABLES)}
   --offline     measures offline collections instead, next to ${othersOf(OFFLINE)}
+  --features    measures the calls of many features instead, next to ${othersOf(FEATURES)}
   --rounds N    how often everything is measured, 1 to ${ROUND_COUNT_MAX} (default ${ROUNDS})
   --only LIST   some of these libraries and tabring, with commas
   --write       puts the table into bench/others/README.md, if nothing is missing in it
@@ -34,6 +35,7 @@ export function readOptions(args: readonly string[]): OthersOptions | null {
   const { values } = parseArguments({
     args: [...args],
     options: {
+      features: { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
       offline: { type: 'boolean' },
       only: { type: 'string' },
@@ -42,14 +44,17 @@ export function readOptions(args: readonly string[]): OthersOptions | null {
       write: { type: 'boolean' },
     },
   });
-  const { help = false, offline = false, only, tables = false, write = false } = values;
+  const { help = false, only, write = false } = values;
   if (help) return null;
   const rounds = integer('rounds', values.rounds, [1, ROUND_COUNT_MAX]) ?? ROUNDS;
   if (write && only !== undefined) {
     throw new UsageError('--write needs the whole table, not --only');
   }
-  if (tables && offline) throw new UsageError('give either --tables or --offline');
-  const comparison = offline ? OFFLINE : tables ? TABLES : RECORDS;
+
+  const given = [values.tables && TABLES, values.offline && OFFLINE, values.features && FEATURES];
+  const [comparison = RECORDS, another] = given.filter(one => !!one);
+  if (another) throw new UsageError('give only one of --tables, --offline and --features');
+
   const libraries = chosen(namesOf(comparison), only);
   return { comparison, libraries, rounds, isWritten: write };
 }

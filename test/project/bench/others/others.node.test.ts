@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import { ROOT } from '../../../support/runner/files.ts';
 import { UsageError } from '../../../../scripts/arguments.ts';
 import type { Figures } from '../../../../bench/others/comparison.ts';
-import { OFFLINE, RECORDS, TABLES } from '../../../../bench/others/comparisons.ts';
+import { FEATURES, OFFLINE, RECORDS, TABLES } from '../../../../bench/others/comparisons.ts';
 import { readOptions } from '../../../../bench/others/options.ts';
 import { cell, othersTable } from '../../../../bench/others/table.ts';
 
@@ -38,7 +38,8 @@ describe('npm run bench -- others', () => {
         /--only must be a comma-separated list of tabring,tinybase,rxdb,dexie, got 'yjs'/,
       ],
       ['--only yjs --write', /--write needs the whole table, not --only/],
-      ['--tables --offline', /give either --tables or --offline/],
+      ['--tables --offline', /give only one of --tables, --offline and --features/],
+      ['--features --only rxdb', /list of tabring,dexie,yjs, got 'rxdb'/],
       ['--offline --only yjs', /list of tabring,tinybase,rxdb,dexie, got 'yjs'/],
       ['--unknown', /unknown/i],
     ];
@@ -68,7 +69,7 @@ describe('npm run bench -- others', () => {
   });
 
   it('has an answer of each library to each question', () => {
-    for (const { libraries, questions } of [RECORDS, TABLES, OFFLINE]) {
+    for (const { libraries, questions } of [RECORDS, TABLES, OFFLINE, FEATURES]) {
       for (const { title, promises } of Object.values(libraries)) {
         assert.equal(promises.filter(answer => answer !== '').length, questions.length, title);
         assert.doesNotMatch(title, /unknown/);
