@@ -84,6 +84,48 @@ describe('the pins of attachments', () => {
       expect(await pinFaults(ring, [docs], ['file'])).to.deep.equal([]);
     }));
 
+  it('cost a bulk insert and a deletion no commits if the rows have no files', () =>
+    withRings({ count: 1, settleMs: 0 }, async ([ring], sim) => {
+      const rows = Array.from({ length: 150 }, (_, id) => ({ id, file: null }));
+      let commitCount = 0;
+      ring.addEventListener('transaction', () => (commitCount += 1));
+      const commitsOf = async (name: string, files: 'file'[]): Promise<number[]> => {
+        const docs = collection(ring, name, { files });
+        await docs.ready();
+
+        const counts: number[] = [];
+        for (const call of [() => docs.insertAll(rows), () => docs.clear()]) {
+          await sim.sleep(5_000);
+          commitCount = 0;
+          expect(await call()).to.equal(rows.length);
+          counts.push(commitCount);
+        }
+        return counts;
+      };
+
+      const plain = await commitsOf('plain', []);
+      expect(Math.min(...plain)).to.be.above(0);
+      expect(await commitsOf('any', ['file'])).to.deep.equal(plain);
+    }));
+
+  it('follow a bulk insert and a deletion in which only a few rows have files', () =>
+    withRings({ count: 1, settleMs: 0 }, async ([ring]) => {
+      const [docs, [a]] = [collection(ring, 'any', { files: ['file'] }), await addTwo(ring)];
+      const rows = Array.from({ length: 150 }, (_, id) => ({
+        id,
+        file: id % 70 === 69 ? { ...a } : null,
+      }));
+      await docs.ready();
+
+      await docs.insertAll(rows);
+      expect(await pinFaults(ring, [docs], ['file'])).to.deep.equal([]);
+      await docs.clear();
+      expect(await pinFaults(ring, [docs], ['file'])).to.deep.equal([]);
+
+      const withBareId = [{ id: 1 }, { id: 2, file: a.id }];
+      expect(await codeOf(docs.insertAll(withBareId))).to.equal('invalid-row');
+    }));
+
   it('refuse a value that names no file of this network', () =>
     withRings({ count: 1, settleMs: 0 }, async ([ring]) => {
       const [docs, [a]] = [collection(ring, 'any', { files: ['file'] }), await addTwo(ring)];

@@ -1,5 +1,6 @@
 import { codeOf } from '../../../../kit/errors.ts';
 import { asService } from '../../../../kit/transactions.ts';
+import { attachmentsOf } from '../../model/attachment.ts';
 import { referencesOf } from '../../model/constraints/constraint.ts';
 import { inDependencyOrder } from '../../model/constraints/dependency-order.ts';
 import { rowKey, type NewRow, type RowId, type StoredRow } from '../../model/index-entry.ts';
@@ -55,18 +56,11 @@ export async function deleteInBatches(
     for await (const some of deletion.found) rows.push(...some);
     const schema = await layout.schema(1);
     const units = childrenFirst(context, schema, rows);
-    // The row and each entry may be in a run of its own, whose bounds count as well.
-    const keysPerRow =
-      (layout.rows.journal?.isActive ? 3 : 2) +
-      schema.indexes.reduce((sum, { span }) => sum + (span ? 4 : 2), 0) +
-      KEYS_PER_CHECK * (referrersOf(context, schema).length + (schema.files?.length ?? 0));
-    const size = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
-    for (let at = 0; at < units.length; at += size) {
-      const batch = units.slice(at, at + size);
+    for (const batch of inTransactions(context, schema, units)) {
       const keys = batch.flat().map(({ id }) => rowKey(id));
       await batches.add(keys, () => remove(batch));
       // Rows with attachments share the counters of their quotas, and checks read the neighbours of a row.
-      if (schema.files || schema.checks || ownFields(context, schema).length > 0) {
+      if (fileCountOf(schema, batch.flat()) > 0 || schema.checks || ownFields(context, schema).length > 0) {
         await batches.end();
       }
     }
@@ -74,6 +68,38 @@ export async function deleteInBatches(
     await batches.end();
   }
   return count;
+}
+
+/** Neighbours together, as many as the keys of a transaction allow, and at least one. */
+function* inTransactions(
+  context: OperationContext,
+  schema: SchemaRecord,
+  units: readonly Unit[],
+): Iterable<readonly Unit[]> {
+  // The row and each entry may be in a run of its own, whose bounds count as well.
+  const keysPerRow =
+    (context.layout.rows.journal?.isActive ? 3 : 2) +
+    schema.indexes.reduce((sum, { span }) => sum + (span ? 4 : 2), 0) +
+    KEYS_PER_CHECK * referrersOf(context, schema).length;
+
+  let batch: Unit[] = [];
+  let keyCount = 0;
+  for (const unit of units) {
+    const ownCount = keysPerRow + KEYS_PER_CHECK * fileCountOf(schema, unit);
+    if (batch.length > 0 && keyCount + ownCount > KEYS_MAX) {
+      yield batch;
+      batch = [];
+      keyCount = 0;
+    }
+    batch.push(unit);
+    keyCount += ownCount;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** It only sizes the batches. The transaction reads each row again, and releases the files that it has then. */
+function fileCountOf({ files = [] }: SchemaRecord, rows: readonly NewRow[]): number {
+  return rows.reduce((sum, { row }) => sum + attachmentsOf(row, files).length, 0);
 }
 
 /** The fields that refer to other rows of the same collection. */

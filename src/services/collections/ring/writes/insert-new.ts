@@ -64,6 +64,16 @@ export async function areScattered(rows: readonly PlannedRow[]): Promise<boolean
   return false;
 }
 
+/** Whether a field of `files` has a value in one of the rows. A single write checks that value, and pins its file. */
+function hasFiles(
+  context: OperationContext,
+  schema: SchemaRecord,
+  rows: readonly PlannedRow[],
+): boolean {
+  const fields = [...context.files, ...(schema.files ?? [])];
+  return fields.some(field => rows.some(({ row }) => (row[field] ?? null) !== null));
+}
+
 /**
  * Inserts rows that are all new in one transaction, without reading them first. Returns false, and writes nothing, if
  * a row or a unique value exists already, or the collection has changed since the rows were planned.
@@ -88,7 +98,7 @@ export async function insertIfNew(
     (schema.latest !== undefined || schema.indexes.some(one => one.isUnique));
   const hasChecks = constraintCount(schema.indexes) > 0 || schema.indexes.some(({ span }) => span);
   if (schema.checks || hasDeclaredChecks(context)) return false;
-  if (hasChecks || schema.files || isOutdated || !isEnforced(schema)) return false;
+  if (hasChecks || hasFiles(context, schema, rows) || isOutdated || !isEnforced(schema)) return false;
   const insertRun = async (
     tx: StoreTransaction,
     entries: readonly Entry[],
