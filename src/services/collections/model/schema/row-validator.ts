@@ -9,6 +9,7 @@ import { copyInput } from '../input.ts';
 import type { LatestVersion } from '../schema-record.ts';
 import { CREATION, creationsOf, withCreations } from '../values/creation.ts';
 import { checkStorable } from '../values/storable.ts';
+import { ANY_ROW } from './any-row.ts';
 import { withNestedDefaults } from './nested-defaults.ts';
 import { discriminatorOf, partsOf, variantsOf, type SchemaParts } from './schema-parts.ts';
 import { describeIssues, type StandardSchema } from './standard-schema.ts';
@@ -104,6 +105,8 @@ export class RowValidator {
   async current(stored: StoredRow): Promise<StoredRow> {
     if (versionOf(stored) > this.version) return stored;
     const row = versionOf(stored) < this.version ? await this.#upgraded(stored) : stored;
+    if (this.#schema === ANY_ROW) return row; // It has no defaults, and finding that out would copy the row.
+
     const parts = await this.#partsFor(row);
     const filled = parts ? ((await withNestedDefaults(parts, row)) as StoredRow) : row;
     if (this.defaulted?.every(field => Object.hasOwn(row, field))) return filled;
