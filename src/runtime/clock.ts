@@ -65,6 +65,8 @@ class PageClock implements Clock {
   #bell = 0;
   /** When that bell rings; Infinity when it has rung. */
   #bellMs = Infinity;
+  /** Callbacks often cancel the alarms that they have just set. So the next bell is ordered after the last of them. */
+  #isRinging = false;
 
   constructor() {
     if (!this.#worker) return;
@@ -91,7 +93,7 @@ class PageClock implements Clock {
     const slackMs = delayMs < EXACT_BELOW_MS ? 0 : Math.min(delayMs * TIMER_SLACK, SLACK_MS_MAX);
     const alarm = { dueMs, latestMs: dueMs + slackMs, callback };
     this.#alarms.add(alarm);
-    if (alarm.latestMs < this.#bellMs) this.#order(alarm.latestMs);
+    if (!this.#isRinging) this.#order(alarm.latestMs);
     return () => void this.#alarms.delete(alarm);
   }
 
@@ -120,6 +122,8 @@ class PageClock implements Clock {
     if (bell === this.#bell) this.#bellMs = Infinity;
     const untilMs = this.now() + EARLY_MS;
     const due = [...this.#alarms].filter(({ dueMs }) => dueMs <= untilMs);
+
+    this.#isRinging = true;
     for (const alarm of due.sort((a, b) => a.dueMs - b.dueMs)) {
       if (!this.#alarms.delete(alarm)) continue; // Cancelled by an earlier callback.
       try {
@@ -128,6 +132,8 @@ class PageClock implements Clock {
         reportError(error); // As with separate timers: the other alarms still ring.
       }
     }
+    this.#isRinging = false;
+
     this.#order();
   }
 }

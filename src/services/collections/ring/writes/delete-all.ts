@@ -60,7 +60,11 @@ export async function deleteInBatches(
       const keys = batch.flat().map(({ id }) => rowKey(id));
       await batches.add(keys, () => remove(batch));
       // Rows with attachments share the counters of their quotas, and checks read the neighbours of a row.
-      if (fileCountOf(schema, batch.flat()) > 0 || schema.checks || ownFields(context, schema).length > 0) {
+      if (
+        fileCountOf(schema, batch.flat()) > 0 ||
+        schema.checks ||
+        ownFields(context, schema).length > 0
+      ) {
         await batches.end();
       }
     }
