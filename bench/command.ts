@@ -66,6 +66,8 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     visits: async () =>
       (await import('./visits/measure.ts')).measure(integer('ROWS', words[0], [100, 100_000])),
     'tapped-link': async () => (await import('./tapped-link/measure.ts')).measure(),
+    idle: async () =>
+      (await import('./tapped-link/idle.ts')).measure(integer('MINUTES', words[0], [1, 60]) ?? 5),
     'read-links': async () => (await import('./read-links/measure.ts')).measure(words[0]),
     age: async () =>
       (await import('./age.ts')).measure(integer('VISITS', words[0], [100, 100_000]) ?? undefined),

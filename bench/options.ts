@@ -12,6 +12,7 @@ const STANDARD =
 const WITH_WORDS = new Set([
   'tabs',
   'read-links',
+  'idle',
   'turns',
   'streams',
   'playback',
@@ -109,6 +110,7 @@ Only by name
   vault               a change of a vault's runner, and a lone person's put
   visits [ROWS]       short visits of phones to a vault, next to Yjs (default 2,000, 20,000 and 100,000 rows)
   tapped-link         the tutorial's list on mobile lines, next to Yjs; needs a build and openssl
+  idle [MINUTES]      that list at rest: alone, through the server and over WebRTC; needs the same (default 5)
   read-links [PART]   a reader on a mobile line next to Yjs, 1,000 readers, and a publisher's time; needs a build and openssl
   age [VISITS]        a simulated vault after 100 and after more short visits by five devices (default 1,000)
   phones              moves of a simulated game among phones that lock, with and without a vault

@@ -1,15 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { withLab } from '../../scripts/lab/lab.ts';
 import { table, tell, whole } from '../table.ts';
 import { expensesOf } from '../visits/expenses.ts';
-import { serveYjs, type YjsServer } from '../visits/yjs-server.ts';
+import { serveYjs } from '../visits/yjs-server.ts';
 import { TRIP_MS } from './line.ts';
-import { Phone } from './phone.ts';
-import { startProxy } from './proxy.ts';
-import { buildSite, tutorialSources, YJS_SOURCES, type Sources } from './sites.ts';
+import type { Phone } from './phone.ts';
+import { tutorialSources, YJS_SOURCES } from './sites.ts';
+import { onStage, type Stage } from './stage.ts';
 
 const NAMES = expensesOf(300).map(({ title }, at) => `${title} ${at}`);
 const [LISTED, OFFLINE] = [NAMES.slice(0, 200), NAMES.slice(200)];
@@ -41,49 +37,12 @@ interface Figures {
   readonly offlineMs: number;
 }
 
-interface Stage {
-  newPhone(): Promise<Phone>;
-  /** Resolves when the page has, or could have, the server's answer to the edit of this item. */
-  untilStored(phone: Phone, name: string): Promise<void>;
-}
-
 /** The tutorial's list on mobile lines, and the same list with Yjs. */
 export async function measure(): Promise<string> {
-  const own = await onStage(tutorialSources(), null);
+  const own = await onStage(tutorialSources(), null, play);
   tell(`tabring: ${JSON.stringify(own)}`);
   const server = await serveYjs();
-  return tableOf(own, await onStage(YJS_SOURCES, server).finally(() => server.close()));
-}
-
-/** `--site` serves the files of both libraries. */
-async function onStage(sources: Sources, yjs: YjsServer | null): Promise<Figures> {
-  const root = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
-  try {
-    const folder = await buildSite(root, sources);
-    return await withLab({ folder, signaling: ['--site', folder] }, async lab => {
-      const { port } = lab.signaling;
-      const proxy = await startProxy(root, { requests: port, sockets: yjs?.port ?? port });
-      const phones: Phone[] = [];
-      const stage: Stage = {
-        async newPhone() {
-          const phone = await Phone.start(lab, proxy);
-          phones.push(phone);
-          return phone;
-        },
-        untilStored: ({ tab }, name) =>
-          yjs?.untilStored(name).then(() => wait(TRIP_MS / 2)) ??
-          tab.evaluate(() => window.flush?.()),
-      };
-      try {
-        return await play(stage);
-      } finally {
-        for (const phone of phones) await phone.end();
-        proxy.close();
-      }
-    });
-  } finally {
-    rmSync(root, { recursive: true, force: true });
-  }
+  return tableOf(own, await onStage(YJS_SOURCES, server, play).finally(() => server.close()));
 }
 
 /** Ann makes the list. Bob taps its link while she is away, and Cyd after she has returned. */

@@ -10,11 +10,17 @@ declare global {
     untilListed(name: string): Promise<number>;
     /** Set by a page that can tell when the server has its edits. */
     flush?(): Promise<void>;
+    connections: RTCPeerConnection[];
   }
 }
 
+export interface PhoneOptions {
+  /** Its WebRTC reaches the other phones directly, as in one Wi-Fi. Those packets bypass the line. */
+  readonly isDirect?: boolean;
+}
+
 /** Runs in the page before its scripts. */
-function preparePage(): void {
+function preparePage({ isDirect = false }: PhoneOptions): void {
   const shownMs = new Map<string | null, number>();
   const waiting = new Map<string | null, (ms: number) => void>();
   new MutationObserver(() => {
@@ -26,10 +32,12 @@ function preparePage(): void {
   }).observe(document, { subtree: true, childList: true });
   window.untilListed = async name =>
     shownMs.get(name) ?? new Promise<number>(resolve => waiting.set(name, resolve));
+  window.connections = [];
   // Two mobile lines have no route to each other without STUN. A link that may only use TURN has none either.
   window.RTCPeerConnection = class extends RTCPeerConnection {
     constructor(configuration?: RTCConfiguration) {
-      super({ ...configuration, iceTransportPolicy: 'relay' });
+      super({ ...configuration, iceTransportPolicy: isDirect ? 'all' : 'relay' });
+      window.connections.push(this);
     }
   };
 }
@@ -47,10 +55,14 @@ export class Phone {
     this.#url = `https://127.0.0.1:${port}/`;
   }
 
-  static async start(lab: Lab, { port, keyHash }: Proxy): Promise<Phone> {
+  static async start(
+    lab: Lab,
+    { port, keyHash }: Proxy,
+    options: PhoneOptions = {},
+  ): Promise<Phone> {
     const args = [`--user-agent=${PHONE}`, `--ignore-certificate-errors-spki-list=${keyHash}`];
     const [browser, line] = [await lab.launch({ profile: true, args }), new MobileLine()];
-    await browser.context.addInitScript(preparePage);
+    await browser.context.addInitScript(preparePage, options);
     return new Phone(browser, line, await line.open(port));
   }
 
@@ -89,6 +101,29 @@ export class Phone {
   async processorMs(): Promise<number> {
     const pids = await this.#browser.rendererPids();
     return pids.reduce((sum, pid) => sum + processorMs(pid), 0);
+  }
+
+  /** The same for all processes of the browser. One of them sends the packets of all pages. */
+  browserMs(): number {
+    return processorMs(this.#browser.pid);
+  }
+
+  /** The packets that WebRTC has sent and received so far. `checks` are those of STUN, which renew the consent to send. */
+  packets(): Promise<{ readonly checks: number; readonly data: number }> {
+    return this.tab.evaluate(async () => {
+      const counts = { checks: 0, data: 0 };
+      for (const connection of window.connections) {
+        if (connection.connectionState !== 'connected') continue;
+
+        for (const one of (await connection.getStats()).values()) {
+          if (one.type !== 'candidate-pair') continue;
+          counts.checks += one.requestsSent + one.responsesSent;
+          counts.checks += one.requestsReceived + one.responsesReceived;
+          counts.data += one.packetsSent + one.packetsReceived;
+        }
+      }
+      return counts;
+    });
   }
 
   /** The compressed size of the scripts that had arrived at this time of the page. */
