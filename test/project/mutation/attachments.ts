@@ -121,7 +121,7 @@ export const attachmentPinsArea: Area = {
     },
     'src/services/collections/ring/writes/insert-new.ts': {
       'import-without-pins': {
-        source: `hasFiles(context, schema, rows) || `,
+        source: `if (hasFiles(context, schema, rows)) return false;`,
         replacement: ``,
         why: 'The files of imported rows are deleted two days later.',
       },

@@ -98,8 +98,8 @@ export async function insertIfNew(
     (schema.latest !== undefined || schema.indexes.some(one => one.isUnique));
   const hasChecks = constraintCount(schema.indexes) > 0 || schema.indexes.some(({ span }) => span);
   if (schema.checks || hasDeclaredChecks(context)) return false;
-  if (hasChecks || hasFiles(context, schema, rows) || isOutdated || !isEnforced(schema))
-    return false;
+  if (hasChecks || isOutdated || !isEnforced(schema)) return false;
+  if (hasFiles(context, schema, rows)) return false;
   const insertRun = async (
     tx: StoreTransaction,
     entries: readonly Entry[],
