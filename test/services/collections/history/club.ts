@@ -17,18 +17,25 @@ const EVENT = v.object({
   id: v.string(),
   title: v.string(),
   seats: v.optional(v.number()),
+  venue: v.optional(v.string()),
   notes: v.optional(v.unknown()),
   photo: v.nullish(v.object({ id: v.string(), size: v.number() })),
 });
 
 export type Club = ReturnType<typeof openClub>;
 
-export function openRows(ring: Tabring, offline = false) {
+/** With a reference, an import commits about 20 rows at a time. */
+function stepwise(ring: Tabring) {
+  return { references: { venue: { to: collection(ring, 'venues') } } };
+}
+
+export function openRows(ring: Tabring, offline = false, inSteps = false) {
   const events = collection(ring, 'events', {
     row: EVENT,
     unique: { title: ['title'] },
     files: ['photo'],
     offline,
+    ...(inSteps && stepwise(ring)),
   });
   const signups = collection<{ id: string; event: string; name: string }>(ring, 'signups', {
     references: { event: { to: events, onDelete: 'cascade' } },
@@ -48,9 +55,13 @@ export function openRows(ring: Tabring, offline = false) {
 export function openClub(
   ring: Tabring,
   author: HistoryOptions['author'],
-  { offline = false, ...options }: Partial<HistoryOptions> & { offline?: boolean } = {},
+  {
+    offline = false,
+    inSteps = false,
+    ...options
+  }: Partial<HistoryOptions> & { offline?: boolean; inSteps?: boolean } = {},
 ) {
-  const rows = openRows(ring, offline);
+  const rows = openRows(ring, offline, inSteps);
   return { ...rows, log: history(ring, { of: [rows.events, rows.signups], author, ...options }) };
 }
 

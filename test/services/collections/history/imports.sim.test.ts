@@ -34,7 +34,7 @@ describe('an import in the history', () => {
     it(
       `is one entry, and one transaction takes it back (${format})`,
       inHome(async home => {
-        const club = openClub(await home.open(), 'Ann');
+        const club = openClub(await home.open(), 'Ann', { inSteps: true });
         const { ring, log } = club;
         await importFile(club.events, textOf(events(100)));
         const [entry, ...others] = await entriesOf(log);
@@ -59,7 +59,7 @@ describe('an import in the history', () => {
 
   it('is one line of a page and of an observer, also with edits in between', () =>
     withRings({ count: 1 }, async ([ring], sim) => {
-      const club = openClub(ring, 'Ann');
+      const club = openClub(ring, 'Ann', { inSteps: true });
       const { log } = club;
       const row = { collection: 'events', id: 'e50' };
       const shown: Record<string, HistoryPage> = {};
@@ -89,7 +89,7 @@ describe('an import in the history', () => {
 
   it('brings back the rows that it has replaced, after a later edit is taken back', () =>
     withRings({ count: 1 }, async ([ring]) => {
-      const club = openClub(ring, 'Ann');
+      const club = openClub(ring, 'Ann', { inSteps: true });
       const { log } = club;
       await club.events.insertAll(events(60, 'Old'));
       // The first row takes the title of the second, so the import writes them in separate calls.
@@ -111,8 +111,8 @@ describe('an import in the history', () => {
 
   it('is later than an edit that it has overwritten, although it began earlier', () =>
     withRings({ count: 2 }, async ([ring, other]) => {
-      const bob = openClub(other, 'Bob');
-      const { events: rows, log } = openClub(ring, 'Ann');
+      const bob = openClub(other, 'Bob', { inSteps: true });
+      const { events: rows, log } = openClub(ring, 'Ann', { inSteps: true });
       await rows.insert({ id: 'e199', title: 'Old' });
       let edit: Promise<unknown> | undefined;
       const onProgress = (count: number): void => {

@@ -163,8 +163,8 @@ describe("the history at the vault's own quota", () => {
       await live(page);
       const tenth = (await entriesOf(log)).slice(0, 5);
 
-      // With a field for files, an import commits about 20 rows at a time.
-      const items = collection(page.ring, 'items', { files: ['photo'] });
+      // With a check, an import commits about 20 rows at a time.
+      const items = collection(page.ring, 'items', { checks: { any: () => {} } });
       history(page.ring, { of: [items] });
       expect(await items.insertAll(scans(120))).to.equal(120);
       const [imported, ...others] = await entriesOf(log);
