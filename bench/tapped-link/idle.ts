@@ -40,14 +40,12 @@ export async function measure(minutes: number): Promise<string> {
 
 async function found(stage: Stage, options: PhoneOptions = {}): Promise<Phone> {
   const phone = await stage.newPhone(options);
-  phone.line.isFast = true;
   await phone.open('');
   await phone.tab.page.click('#new');
   await phone.tab.page.locator('form button:enabled').waitFor();
 
   await phone.add(NAMES);
   await stage.untilStored(phone, LAST_NAME);
-  phone.line.isFast = false;
   return phone;
 }
 
