@@ -63,6 +63,13 @@ export class PeerRuns {
 
   /** Starts a run of the peer. Without an owner, it then looks for members. */
   start(host: SimulatedPeer, position: Id | null, owner: RunOwner | null): PeerRun {
+    const run = this.#begin(host, owner);
+    if (!owner) this.contacts.enter(run, position ?? run.peer.formerPlace?.position ?? null);
+    return run;
+  }
+
+  /** Starts a run that does not look for the ring yet. */
+  #begin(host: SimulatedPeer, owner: RunOwner | null): PeerRun {
     const { sim, options, time, clocks } = this.#parts;
     const { layout, writeMsMax = 4 } = options;
     if (host.peer && this.holders.isAdopted(host)) {
@@ -132,7 +139,6 @@ export class PeerRuns {
     for (const listener of sim.onUp) listener(host, damaged);
     this.steps.carryOut(run, peer.start());
     this.holders.onStart(run);
-    if (!owner) this.contacts.enter(run, position ?? peer.formerPlace?.position ?? null);
     return run;
   }
 
@@ -292,10 +298,8 @@ export class PeerRuns {
   /** Runs a placed peer in the tab of `own`, which has no place yet. It founds its ring again. */
   bringBack(host: SimulatedPeer, own: PeerRun): PeerRun {
     const isAdopted = !host.isSetAside && this.holders.adopt(host, own);
-    const run = this.start(host, null, null);
-    if (run.peer.ring.state.standing === 'idle') {
-      this.contacts.found(run, run.peer.formerPlace?.position ?? null);
-    }
+    const run = this.#begin(host, null);
+    this.contacts.found(run, run.peer.formerPlace?.position ?? null);
 
     // Without a holder, a peer of a closed tab hands its cells over.
     if (!isAdopted && !host.isSetAside) {
