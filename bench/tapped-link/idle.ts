@@ -40,16 +40,24 @@ export async function measure(minutes: number): Promise<string> {
 
 async function found(stage: Stage, options: PhoneOptions = {}): Promise<Phone> {
   const phone = await stage.newPhone(options);
+  phone.line.isFast = true;
   await phone.open('');
   await phone.tab.page.click('#new');
   await phone.tab.page.locator('form button:enabled').waitFor();
 
   await phone.add(NAMES);
   await stage.untilStored(phone, LAST_NAME);
+
+  // A line counts only the connections that it delays.
+  const fragment = new URL(phone.tab.page.url()).hash;
+  await phone.tab.close();
+  phone.line.isFast = false;
+  await phone.open(fragment);
+  await phone.untilListed(LAST_NAME);
   return phone;
 }
 
-/** Resolves to the founder's phone, which runs the vault. */
+/** Resolves to the founder's phone. */
 async function foundPair(stage: Stage, options: PhoneOptions): Promise<Phone> {
   const founder = await found(stage, options);
 
