@@ -16,7 +16,6 @@ const CALM_MS = 120_000;
 const COLUMNS = [
   ['Its page', 1_000, 's'],
   ['Its browser', 1_000, 's'],
-  ['Traffic with the server', 1e6, 'MB'],
   ['WebRTC: consent packets', 1, ''],
   ['WebRTC: other packets', 1, ''],
 ] as const;
@@ -47,13 +46,7 @@ async function found(stage: Stage, options: PhoneOptions = {}): Promise<Phone> {
 
   await phone.add(NAMES);
   await stage.untilStored(phone, LAST_NAME);
-
-  // A line counts only the connections that it delays.
-  const fragment = new URL(phone.tab.page.url()).hash;
-  await phone.tab.close();
   phone.line.isFast = false;
-  await phone.open(fragment);
-  await phone.untilListed(LAST_NAME);
   return phone;
 }
 
@@ -70,7 +63,7 @@ async function foundPair(stage: Stage, options: PhoneOptions): Promise<Phone> {
 /** In the order of `COLUMNS`. */
 async function totalsOf(phone: Phone): Promise<number[]> {
   const { checks, data } = await phone.packets();
-  return [await phone.processorMs(), phone.browserMs(), phone.line.bytes, checks, data];
+  return [await phone.processorMs(), phone.browserMs(), checks, data];
 }
 
 async function watch(phones: ReadonlyMap<string, Phone>, minutes: number): Promise<string> {
