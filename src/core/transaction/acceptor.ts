@@ -72,7 +72,7 @@ export class Acceptor {
       const kept = replicas.locks.open(id, plan, out.now);
       for (const vote of allVotes(missed)) castVote(kept.votes, vote);
       if (isHome) replicas.locks.promise(kept, ballot);
-      replicas.locks.touch(kept);
+      if (missed.size > 0) replicas.locks.touch(kept);
     }
     return {
       type: 'transaction.claimOk',
