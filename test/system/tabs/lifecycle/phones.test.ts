@@ -185,9 +185,10 @@ describe('a phone in a pocket', () => {
   );
 
   it(
-    'makes no newcomer wait after its page was closed',
+    'makes no newcomer wait after its page was closed with all of the data',
     withNetwork(async net => {
-      const ann = await enter(net);
+      const ann = await enter(net, { store: 'memory' });
+      await move(ann.page, 'e4');
       await ann.person.lock(KEEPS_RUNNING);
       await ann.page.goto('about:blank');
       const { page } = await enter(net);
