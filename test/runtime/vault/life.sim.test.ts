@@ -226,7 +226,7 @@ describe('a vault on a slow line', () => {
       const bob = await home.open();
       vault.kbps.up = 64;
       const first = vault.log.first;
-      await ann.put('large', noise(home, 100_000), { timeoutMs: 120_000 });
+      await ann.put('large', noise(home, 130_000), { timeoutMs: 120_000 }); // It makes a compaction due.
       await bob.put('note', 'behind the large value', { timeoutMs: 120_000 });
       let count = 0;
       for (; vault.log.first === first; count++) {

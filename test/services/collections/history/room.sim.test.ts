@@ -163,12 +163,12 @@ describe("the history at the vault's own quota", () => {
       await live(page);
       const tenth = (await entriesOf(log)).slice(0, 5);
 
-      // With a check, an import commits about 20 rows at a time.
+      // With a check, an import commits about 20 rows at a time. The quota is reached before its last commit.
       const items = collection(page.ring, 'items', { checks: { any: () => {} } });
       history(page.ring, { of: [items] });
-      expect(await items.insertAll(scans(120))).to.equal(120);
+      expect(await items.insertAll(scans(140))).to.equal(140);
       const [imported, ...others] = await entriesOf(log);
-      expect(imported).to.include({ rowCount: 120, canRevert: false });
+      expect(imported).to.include({ rowCount: 140, canRevert: false });
       expect(others).to.eql(tenth);
 
       await log.revert(tenth[0]!.id);
