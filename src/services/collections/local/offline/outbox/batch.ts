@@ -144,7 +144,10 @@ export async function commitBatch<
       doneCount = results.length;
       const log = logEdits(tx);
       const result = await checkedAtEnd(tx, () => ports.run(tx, action, caller, keep));
-      if (action.expected) await checkSeen(action.expected, log, { own, beganMs, isVisible });
+      if (action.expected) {
+        const state = { own: own.before(action.position), beganMs, isVisible };
+        await checkSeen(action.expected, log, state);
+      }
       await checkNow(tx);
       if (seenUpTo !== undefined) own.add(action, log.written);
       doneCount = results.push(result);

@@ -53,6 +53,11 @@ export class OwnValues {
     this.hasNews = true;
   }
 
+  /** The values of the actions before this position. Only a copy of the browser's profile can have committed later ones. */
+  before(position: number): OwnValues {
+    return new OwnValues(this.#entries.filter(entry => entry[1] < position));
+  }
+
   /** The entries of one field or row that were made after this position, newest first. */
   since(position: number, place: number): OwnValue[] {
     return this.#entries.filter(entry => entry[0] === place && entry[1] > position).reverse();
