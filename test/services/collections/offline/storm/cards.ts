@@ -51,14 +51,15 @@ export class Cards {
     this.#violations = violations;
   }
 
-  get editCount(): number {
-    return this.#edits.length;
+  /** The tokens of the edits that are on a disk now. A call may wait for seconds before it is saved. */
+  get savedTokens(): ReadonlySet<string> {
+    return new Set(this.#edits.flatMap(edit => (edit.savedAfter === null ? [] : edit.token)));
   }
 
-  /** A person's disk goes back to the time when there were so many edits. */
-  restore(who: string, editCount: number): void {
-    for (const edit of this.#edits.slice(editCount)) {
-      if (edit.who === who) this.#lost.add(edit.token);
+  /** A person's disk goes back to the time when these edits were saved. */
+  restore(who: string, savedTokens: ReadonlySet<string>): void {
+    for (const edit of this.#edits) {
+      if (edit.who === who && !savedTokens.has(edit.token)) this.#lost.add(edit.token);
     }
   }
 

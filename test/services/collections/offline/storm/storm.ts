@@ -51,7 +51,7 @@ class People {
   #backup: {
     readonly disk: MemoryRecords;
     readonly savedCount: number;
-    readonly cardCount: number;
+    readonly cardTokens: ReadonlySet<string>;
   } | null = null;
 
   constructor(sim: Simulation, history: History) {
@@ -161,7 +161,7 @@ class People {
       this.#backup = {
         disk: bob.browser.snapshot(),
         savedCount: saved.length,
-        cardCount: cards.editCount,
+        cardTokens: cards.savedTokens,
       };
       return;
     }
@@ -169,7 +169,7 @@ class People {
     for (const { who, token } of saved.slice(this.#backup.savedCount)) {
       if (who === 'bob') replaced.add(token);
     }
-    cards.restore('bob', this.#backup.cardCount);
+    cards.restore('bob', this.#backup.cardTokens);
     bob.browser.disk = this.#backup.disk;
     this.#backup = null;
     counts.restores += 1;
