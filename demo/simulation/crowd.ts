@@ -1,4 +1,4 @@
-import type { PeerOp, Random, Simulation } from 'tabring/simulation';
+import type { PeerOp, Random, SimulatedPeer, Simulation } from 'tabring/simulation';
 
 /** The keys of the calls begin with this. */
 export const CALL_PREFIX = 'call/';
@@ -7,30 +7,37 @@ const KEY_COUNT = 200;
 const CALL_MS = 200;
 /** The share of the visits that end without a goodbye. */
 const CRASH_SHARE = 1 / 3;
+/** The calls of this much time are kept. */
+export const KEPT_MS = 120_000;
 
-/** The calls are counted for each period of this length, by the time at which they end. */
-export const PERIOD_MS = 2_000;
-export const PERIOD_COUNT = 60;
-
-export interface Period {
-  succeeded: number;
-  failed: number;
+export interface Call {
+  readonly caller: SimulatedPeer;
+  readonly key: string;
+  readonly startMs: number;
+  /** Missing while the call waits. */
+  end?: { readonly atMs: number; readonly hasSucceeded: boolean };
 }
 
 /** The people of a simulation: they read and write all the time, and newcomers replace them at a given rate. */
 export class Crowd {
-  /** The last periods, oldest first. */
-  readonly periods: Period[] = [{ succeeded: 0, failed: 0 }];
   /** How many people leave in a minute, and how many arrive. */
   perMinute = 0;
   departureCount = 0;
   readonly #simulation: Simulation;
   readonly #random: Random;
+  readonly #tell: (text: string) => void;
+  readonly #calls: Call[] = [];
   #callCount = 0;
 
-  constructor(simulation: Simulation, random: Random) {
+  constructor(simulation: Simulation, random: Random, tell: (text: string) => void) {
     this.#simulation = simulation;
     this.#random = random;
+    this.#tell = tell;
+  }
+
+  /** The recent calls, oldest first. A call is left out if its own tab has ended first, because nobody sees its result. */
+  get calls(): Call[] {
+    return this.#calls.filter(({ caller, end }) => end ?? caller.peer);
   }
 
   start(): void {
@@ -41,13 +48,8 @@ export class Crowd {
     this.start();
     this.#call();
     if (this.#random.next() < (this.perMinute * CALL_MS) / 60_000) this.#replaceSomebody();
-
-    if (this.#callCount % (PERIOD_MS / CALL_MS) !== 0) return;
-    this.periods.push({ succeeded: 0, failed: 0 });
-    if (this.periods.length > PERIOD_COUNT) this.periods.shift();
   }
 
-  /** A call is not counted if its own tab ends first, because nobody sees its result. */
   #call(): void {
     const key = CALL_PREFIX + this.#random.below(KEY_COUNT);
     const isWrite = ++this.#callCount % 2 === 0;
@@ -57,9 +59,14 @@ export class Crowd {
 
     const caller = this.#simulation.anyMember(this.#random);
     if (!caller) return;
+
+    const call: Call = { caller, key, startMs: this.#simulation.nowMs };
+    this.#calls.push(call);
+    if (this.#calls.length > KEPT_MS / CALL_MS) this.#calls.shift();
+
     this.#simulation.call(caller, op, ({ type }) => {
-      const period = this.periods.at(-1);
-      if (period) period[type === (isWrite ? 'written' : 'value') ? 'succeeded' : 'failed'] += 1;
+      const hasSucceeded = type === (isWrite ? 'written' : 'value');
+      call.end = { atMs: this.#simulation.nowMs, hasSucceeded };
     });
   }
 
@@ -68,9 +75,13 @@ export class Crowd {
     const leaver = this.#simulation.anyMember(this.#random);
     if (!leaver) return;
 
-    if (this.#random.next() < CRASH_SHARE) this.#simulation.crash(leaver);
+    const isCrash = this.#random.next() < CRASH_SHARE;
+    if (isCrash) this.#simulation.crash(leaver);
     else this.#simulation.close(leaver);
     this.departureCount += 1;
-    this.#simulation.addPeer();
+
+    const newcomer = this.#simulation.addPeer();
+    const departure = `peer ${leaver.number} ${isCrash ? 'crashes' : 'leaves'}`;
+    this.#tell(`${departure}, and peer ${newcomer.number} comes`);
   }
 }

@@ -89,8 +89,8 @@ export class Page {
 
   showFigures(): void {
     const { crowd, figures } = this.#world;
-    drawCalls(this.#find('calls', SVGSVGElement), crowd.periods);
-    this.#find('calls-text', HTMLElement).textContent = describeCalls(crowd);
+    drawCalls(this.#find('calls', SVGSVGElement), crowd, figures.nowMs);
+    this.#find('calls-text', HTMLElement).textContent = describeCalls(crowd, figures.nowMs);
     for (const [id, text] of Object.entries(inWords(figures))) {
       this.#find(id, HTMLElement).textContent = text;
     }

@@ -77,7 +77,9 @@ export class World extends EventTarget {
     this.simulation = new Simulation({ seed, hasCodec: false, slotCount: 16 });
     this.ring = new SimulatedRing(this.simulation);
     this.#random = new Random(seed ^ 0x5eed);
-    this.crowd = new Crowd(this.simulation, new Random(seed ^ 0xc0de));
+    this.crowd = new Crowd(this.simulation, new Random(seed ^ 0xc0de), text => {
+      this.#tell('lifecycle', text);
+    });
     this.#waiting = peerCount;
     this.simulation.onEvent.push((host, event) => this.#onEvent(host, event));
   }
@@ -352,6 +354,7 @@ const ENDS: Readonly<Record<string, string>> = {
   unknown: 'outcome unknown',
 };
 
+/** `1 peer`, `2 peers`. */
 function peers(amount: number): string {
   return counted(amount, 'peer');
 }
@@ -360,5 +363,3 @@ function peers(amount: number): string {
 function peersThat(amount: number, one: string, many: string): string {
   return `${peers(amount)} ${amount === 1 ? one : many}`;
 }
-
-/** `1 peer`, `2 peers`. */

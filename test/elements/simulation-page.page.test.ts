@@ -5,12 +5,19 @@ import { RingLog, RingTransaction, RingView } from '../../src/elements/index.ts'
 import type { RingOverviewElement } from '../../src/elements/simulation.ts';
 import { all, one, Playground, press, textOf, until } from './helpers.ts';
 
-/** Until sixty peers that join one after the other are a ring, and it is quiet. */
+const PEER_COUNT = 20;
+/** Enough for most departures to leave most keys alone. */
+const CROWD_COUNT = 50;
+/** Until the peers that join one after the other are a ring, and it is quiet. */
 const GROWN_MS = 8_000;
 /** Until everybody has found out about a cut, and given up those on the other side. */
 const SPLIT_MS = 30_000;
 /** Lost peers are asked for with pauses that grow: until one of them answers, and the rings are one. */
 const MERGE_MS = 60_000;
+const CALL_TIMEOUT_MS = 10_000;
+/** Until an owner is replaced. A crash must be noticed first. */
+const GOODBYE_REPAIR_MS = 1_000;
+const CRASH_REPAIR_MS = 5_000;
 
 describe('the page of the simulation, with time in our hands', () => {
   const place = new Playground(900);
@@ -26,12 +33,33 @@ describe('the page of the simulation, with time in our hands', () => {
     const shown = Object.keys(wanted).map(name => [name, figure(name)]);
     expect(Object.fromEntries(shown)).to.deep.equal(wanted);
   };
-  /** Heals the network, and runs until the rings have merged and are quiet, or the time is over. */
+  /** Runs until there is one quiet ring, or the time is over. */
+  const settle = (withinMs: number): void => {
+    const isWhole = () => ['rings', 'branches', 'suspicions'].map(figure).join() === '1,0,0';
+    for (let ms = 0; ms < withinMs && (ms === 0 || !isWhole()); ms += 5_000) page.advance(5_000);
+  };
   const heal = (withinMs: number): void => {
     button('heal').click();
-    const isWhole = () => ['rings', 'branches', 'suspicions'].map(figure).join() === '1,0,0';
-    for (let ms = 0; ms < withinMs && !isWhole(); ms += 5_000) page.advance(5_000);
+    settle(withinMs);
   };
+  const startWith = (peerCount: number): void => {
+    find('peer-count', HTMLInputElement).value = String(peerCount);
+    button('reset').click();
+    page.advance(GROWN_MS);
+  };
+  const setTurnover = (perMinute: string): void => {
+    const turnover = find('turnover', HTMLInputElement);
+    turnover.value = perMinute;
+    turnover.dispatchEvent(new Event('input'));
+  };
+  /** The numbers of the sentence below the chart. */
+  const calls = () => {
+    const numbers = textOf(find('calls-text', HTMLElement)).match(/\d+/g)!.map(Number);
+    const [all, succeeded, hung, failed, departures] = numbers;
+    return { all, succeeded, hung, failed, departures };
+  };
+  const heightOf = (outcome: string): number =>
+    document.querySelector<SVGPathElement>(`#calls .${outcome}`)!.getBBox().height;
   const button = (id: string): HTMLButtonElement => find(id, HTMLButtonElement);
   const log = async (): Promise<string[]> => {
     const element = find('log', RingLog);
@@ -45,7 +73,8 @@ describe('the page of the simulation, with time in our hands', () => {
     const response = await fetch('/demo/simulation/index.html');
     const markup = new DOMParser().parseFromString(await response.text(), 'text/html');
     place.add(document.adoptNode(markup.querySelector('.page')!));
-    find('peer-count', HTMLInputElement).value = '60';
+    // The slider's rings are larger than these tests need.
+    Object.assign(find('peer-count', HTMLInputElement), { min: '0', value: String(PEER_COUNT) });
     find('seed', HTMLInputElement).value = '7';
     page = new Page(find, {
       view: find('ring', RingView),
@@ -56,7 +85,7 @@ describe('the page of the simulation, with time in our hands', () => {
   });
 
   it('grows one ring of as many peers as were asked for', () => {
-    expectFigures({ peers: '60', rings: '1', branches: '0', suspicions: '0' });
+    expectFigures({ peers: '20', rings: '1', branches: '0', suspicions: '0' });
     expectFigures({ time: '8.0 s', merge: '–' });
     expect(Number(figure('messages'))).to.be.within(1, 500);
   });
@@ -65,18 +94,22 @@ describe('the page of the simulation, with time in our hands', () => {
     expect(button('heal').disabled).to.equal(true);
     button('cut-2').click();
     expect(button('heal').disabled).to.equal(false);
-    page.advance(SPLIT_MS);
-    expectFigures({ rings: '2', peers: '60' });
-    const [succeeded, all] = calls();
-    expect(succeeded, 'the chart counts the calls without a majority').to.be.below(all!);
-    expect(document.querySelector<SVGPathElement>('#calls .failed')!.getBBox().height).to.be.above(
-      0,
-    );
+    expect(calls()).to.include({ hung: 0, failed: 0 });
+
+    page.advance(3_000);
+    expect(calls().hung, 'calls that still wait for a majority').to.be.above(0);
+    expect(heightOf('hung')).to.be.above(0);
+
+    page.advance(SPLIT_MS - 3_000);
+    expectFigures({ rings: '2', peers: '20' });
+    expect(calls().failed, 'calls without a majority').to.be.above(0);
+    expect(heightOf('failed')).to.be.above(0);
+
     heal(MERGE_MS);
     expectFigures({ rings: '1', branches: '0', suspicions: '0' });
     expect(figure('merge')).to.match(/^\d+\.\d\d s$/);
     const lines = await log();
-    const story = ['the network is cut into 30 + 30', '2 rings', 'the network is healed'];
+    const story = ['the network is cut into 10 + 10', '2 rings', 'the network is healed'];
     expect(lines).to.include.members(story);
     expect(lines.some(line => /another ring: they merge/.test(line))).to.equal(true);
     expect(lines.join('\n')).to.match(/one ring again, .* after the merge began/);
@@ -94,32 +127,51 @@ describe('the page of the simulation, with time in our hands', () => {
 
   it('closes behind those that crash, and takes a crowd in', () => {
     button('crash-many').click();
-    expect(figure('peers')).to.equal('54');
+    expect(figure('peers')).to.equal('18');
     button('add').click();
-    page.advance(SPLIT_MS);
-    expectFigures({ peers: '104', rings: '1', branches: '0' });
+    settle(SPLIT_MS);
+    expectFigures({ peers: '68', rings: '1', branches: '0' });
   });
 
-  const calls = (): number[] => textOf(find('calls-text', HTMLElement)).match(/\d+/g)!.map(Number);
+  it('fails a call only if three owners of its key have gone within one repair', () => {
+    startWith(CROWD_COUNT);
+    const { crowd, simulation } = page.world;
+    const departures = new Map<number, { readonly atMs: number; readonly isCrash: boolean }>();
+    page.world.on('trace', ({ entry: { atMs, text } }) => {
+      const [, number, verb] = /^peer (\d+) (leaves|crashes), and peer \d+ comes$/.exec(text) ?? [];
+      if (number) departures.set(Number(number), { atMs, isCrash: verb === 'crashes' });
+    });
 
-  it('keeps its calls succeeding while people come and go', () => {
-    const turnover = find('turnover', HTMLInputElement);
-    // At the slider's end, this run takes three owners of one slot within 1.2 s, which six replicas do not outlast.
-    turnover.value = '30';
-    turnover.dispatchEvent(new Event('input'));
-    page.advance(30_000);
+    setTurnover(find('turnover', HTMLInputElement).max);
+    page.advance(20_000);
+    setTurnover('0');
+    page.advance(CALL_TIMEOUT_MS);
 
-    const [succeeded, all, departureCount] = calls();
-    expect(departureCount).to.be.within(10, 20);
-    expect(all).to.be.above(150);
-    expect(succeeded).to.equal(all);
-    expect(page.world.simulation.hosts.size).to.equal(60 + departureCount!);
+    expect(calls().all).to.be.above(150);
+    expect(calls().departures).to.be.within(13, 27).and.equal(departures.size);
+    expect(simulation.hosts.size).to.equal(CROWD_COUNT + departures.size);
+    expectFigures({ peers: String(CROWD_COUNT), rings: '1' });
 
-    turnover.value = '0';
-    turnover.dispatchEvent(new Event('input'));
-    page.advance(5_000);
-    expect(calls()[2]).to.equal(departureCount);
-    expectFigures({ peers: '60', rings: '1' });
+    // Who leaves is chance, and any change of the protocol draws anew. So the rule is tested, and not one run's luck.
+    const keepers = simulation.livePeers.map(host => host.peer!.keeper!);
+    const lostOwnersOf = (key: string) => {
+      const slot = keepers[0]!.placement.slotOf(key);
+      const views = keepers.flatMap(keeper => keeper.slot(slot)?.view ?? []);
+      const newest = views.toSorted((a, b) => b.epoch - a.epoch)[0]!;
+      return newest.owners.flatMap(id => departures.get(simulation.hosts.get(id)!.number) ?? []);
+    };
+
+    for (const { key, end } of crowd.calls) {
+      const lost = lostOwnersOf(key).toSorted((a, b) => a.atMs - b.atMs);
+      if (lost.length === 0) {
+        expect(end?.hasSucceeded, key).to.not.equal(false);
+        continue;
+      }
+
+      expect(lost.length, `lost owners of ${key}`).to.be.at.least(3);
+      const repairMs = lost[0]!.isCrash ? CRASH_REPAIR_MS : GOODBYE_REPAIR_MS;
+      expect(lost[2]!.atMs - lost[0]!.atMs, `time to repair ${key}`).to.be.below(repairMs);
+    }
   });
 
   it('takes false suspicions back', async () => {
@@ -140,7 +192,7 @@ describe('the page of the simulation, with time in our hands', () => {
     page.advance(4_000);
     expect(Number(figure('suspicions'))).to.be.above(0);
     page.advance(SPLIT_MS);
-    expectFigures({ peers: '60', rings: '1' });
+    expectFigures({ peers: '20', rings: '1' });
   });
 
   it('crashes the peer that is chosen, and says which that is', async () => {
@@ -155,7 +207,7 @@ describe('the page of the simulation, with time in our hands', () => {
     const name = /^Peer (\d+)/.exec(textOf(one(overview, '.details')))![1]!;
     expect(textOf(button('crash-one'))).to.equal(`Crash peer ${name}`);
     button('crash-one').click();
-    expect(figure('peers')).to.equal('59');
+    expect(figure('peers')).to.equal('19');
     expect(textOf(button('crash-one'))).to.equal('Crash one');
     expect(await log()).to.include(`peer ${name} crashes`);
   });
@@ -181,12 +233,9 @@ describe('the page of the simulation, with time in our hands', () => {
     expect(await log()).to.deep.equal([]);
     page.advance(GROWN_MS);
     expect(ids(), 'the same seed, the same run').to.equal(first);
-    find('seed', HTMLInputElement).value = '7';
-    find('peer-count', HTMLInputElement).value = '50';
-    button('reset').click();
-    page.advance(GROWN_MS);
+    startWith(10);
     expect(ids()).to.not.equal(first);
-    expect(figure('peers')).to.equal('50');
+    expect(figure('peers')).to.equal('10');
   });
 
   it('steps while it is paused', () => {
