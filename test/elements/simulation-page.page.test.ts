@@ -17,7 +17,7 @@ const MERGE_MS = 60_000;
 const CALL_TIMEOUT_MS = 10_000;
 /** Until an owner is replaced. A crash must be noticed first. */
 const GOODBYE_REPAIR_MS = 1_000;
-const CRASH_REPAIR_MS = 5_000;
+const CRASH_REPAIR_MS = 3_000;
 
 describe('the page of the simulation, with time in our hands', () => {
   const place = new Playground(900);

@@ -165,11 +165,14 @@ describe('a page that waits for a majority', () => {
       await until(sim, hasAll, { withinMs: 15_000 });
     }));
 
+  // Without `--long`, each placement runs once.
   for (const [layout, options] of Object.entries({
     ...layouts,
     'a spread ring of 24, where most have no link to them': { count: 24, join: SPREAD },
   })) {
-    it(`continues within 2.5 s when the owners return after ten minutes, in ${layout}`, () =>
+    const test = options === COMPACT_RING || options.count === 24 ? it : long(it);
+
+    test(`continues within 2.5 s when the owners return after ten minutes, in ${layout}`, () =>
       play(options, async story => {
         crash(story);
         await story.sim.sleep(10 * MINUTE_MS);

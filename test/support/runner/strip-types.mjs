@@ -6,7 +6,7 @@
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { createRequire, registerHooks } from 'node:module';
+import { createRequire, enableCompileCache, registerHooks } from 'node:module';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -24,6 +24,7 @@ for (const path of [import.meta.url, 'tsconfig.json', 'node_modules/rolldown/pac
 }
 
 registerHooks({ resolve, load });
+enableCompileCache(fileURLToPath(new URL('node_modules/.cache/compiled/', ROOT)));
 process.setSourceMapsEnabled(true);
 
 /** The demo imports the package by name. As in tsx and Vite, the names lead to the sources, not to a build. */

@@ -4,6 +4,7 @@ import type { BrowserContext } from 'playwright-core';
 import { Postgres, postgresSkipReason } from '../../../../scripts/lab/postgres.ts';
 import { startSignalingProcess } from '../../../../scripts/signaling-process.ts';
 import { builtSignaling, temporaryFolder } from '../../../support/runner/built.ts';
+import { long } from '../../../support/scale.ts';
 import { ALBUM_WITH_PENDING, type Album } from '../../releases/album.ts';
 import { follow, type Bulletin, type Links } from '../../releases/bulletin.ts';
 import {
@@ -184,7 +185,10 @@ describe('a vault and a browser open whole, and the pending edits commit once', 
   }
 
   for (const release of ['d788d354', '944252e0', '20463286'] as const) {
-    it(`with a database of release ${release}`, { skip: postgresSkipReason }, async t => {
+    // That release has the tables of the next one, and the log of its own folder.
+    const test = release === '944252e0' ? long(it) : it;
+
+    test(`with a database of release ${release}`, { skip: postgresSkipReason }, async t => {
       const postgres = await Postgres.start();
       t.after(() => postgres.stop());
       await restoreDatabase(release, postgres.url);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { withBuilt } from '../../../../bench/lab.ts';
+import { isLong } from '../../../support/scale.ts';
 import { button } from '../controls.ts';
 import { withBrowser, type Tab, type TabBrowser } from '../harness.ts';
 import { BUSY_LINKS } from './demo-links.ts';
@@ -10,8 +11,9 @@ import { BUSY_LINKS } from './demo-links.ts';
 const PHONE = { width: 390, height: 664 };
 
 const TIMEOUT_MS = 90_000;
-const RACE_COUNT = 50;
 const SEAT_COUNT = 20;
+/** Enough to fill the theatre, and to begin again. */
+const RACE_COUNT = isLong ? 50 : SEAT_COUNT + 2;
 const ONE_WINNER =
   /^(\w+ \w+) got seat (\d+), and 3 other peers were refused\. The booking committed on/m;
 
@@ -157,7 +159,7 @@ describe('the theatre of the first page', () => {
     }));
 
   // A bundler divides the code of one page in another way than that of all pages.
-  it('gives the seat to exactly one of four peers in each of 50 races, in a build of that page alone', () =>
+  it('gives the seat to exactly one of four peers in each race, in a build of that page alone', () =>
     withBuilt(['index.html'], folder =>
       withBrowser({ folder }, async browser => {
         const tab = await openFirstPage(browser, `&${BUSY_LINKS}`);
