@@ -57,8 +57,15 @@ export class MemoryStore implements PartitionStore {
 
   /** Whether transactions have `insertAll`, which a store may lack. */
   readonly hasBatches: boolean;
+  /** Whether a transaction may exceed the ordinary limits, as in a ring. */
+  readonly hasLargeTransactions: boolean;
 
-  constructor({ random = () => clock.environment.random(), hasBatches = false } = {}) {
+  constructor({
+    random = () => clock.environment.random(),
+    hasBatches = false,
+    hasLargeTransactions = false,
+  } = {}) {
+    this.hasLargeTransactions = hasLargeTransactions;
     this.hasBatches = hasBatches;
     this.#random = random;
   }
@@ -346,7 +353,7 @@ class TransactionRun implements StoreTransaction {
     this.#byteCount += (bytes?.length ?? 0) - (this.#writes.get(id)?.bytes?.length ?? 0);
     this.#writes.set(id, { partition, sortKey, bytes });
     this.#count(id);
-    if (this.#byteCount <= TRANSACTION_BYTES_MAX) return;
+    if (this.#byteCount <= TRANSACTION_BYTES_MAX || this.#store.hasLargeTransactions) return;
     throw refused('a transaction writes at most 1.5 MiB', {
       name: 'transaction-bytes',
       max: TRANSACTION_BYTES_MAX,
@@ -355,7 +362,7 @@ class TransactionRun implements StoreTransaction {
 
   #count(id: string): void {
     this.#ids.add(id);
-    if (this.#ids.size > TRANSACTION_KEYS_MAX) {
+    if (this.#ids.size > TRANSACTION_KEYS_MAX && !this.#store.hasLargeTransactions) {
       throw refused('a transaction can use at most 256 keys', {
         name: 'transaction-keys',
         max: TRANSACTION_KEYS_MAX,

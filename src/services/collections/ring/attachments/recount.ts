@@ -40,7 +40,8 @@ export async function recount(
   if (await hasRowsLeft(layout)) return; // The work that takes them over calls again.
   await layout.require(number);
   const wanted = new Map<string, Pair>();
-  for await (const entries of layout.rows.pages(WHOLE, BACKGROUND)) {
+  // The first recount of a new collection often runs beside its first import.
+  for await (const entries of layout.rows.pages({ ...WHOLE, keepsEmptyRuns: true }, BACKGROUND)) {
     for (const [, value] of entries) {
       const row = (value as StoredRow)[context.key] as RowId;
       for (const { id } of attachmentsOf(value as StoredRow, fields)) {

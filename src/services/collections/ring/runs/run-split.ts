@@ -85,6 +85,11 @@ export function overfills(writes: readonly PlannedWrite[]): boolean {
   return writes.length > RUN_ROWS_MAX;
 }
 
+/** A run may be too large for a while, but it must not have all these entries. */
+export function isFarTooLarge(entries: readonly PlannedWrite[]): boolean {
+  return entries.length > FULL_COUNT_MAX || bytesIn(entries) > 4 * RUN_BYTES_MAX;
+}
+
 /**
  * Splits a run until it is within its limits with what is about to be written there. Returns the runs that it has
  * become, and how many more entries they have room for.
@@ -111,8 +116,7 @@ export async function makeRoomIn(
     room.set(name, Math.max(0, RUN_ROWS_MAX - all.length));
     if (cuts.length === 0) break;
     if (!(await unlessWithoutCopy(store, claim(place), true))) {
-      // A run may be too large for a while, but not by any amount.
-      if (all.length <= FULL_COUNT_MAX && bytesIn(all) <= 4 * RUN_BYTES_MAX) break;
+      if (!isFarTooLarge(all)) break;
       await sleep(environmentOf(store), CLAIMED_PAUSE_MS, leftSignal(store));
       continue;
     }

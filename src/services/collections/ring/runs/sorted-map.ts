@@ -45,6 +45,8 @@ export interface MapRange {
   readonly to: string;
   readonly reverse?: boolean;
   readonly limit: number;
+  /** Leaves empty runs as they are. Other reads drop them, also those that an import has just made. */
+  readonly keepsEmptyRuns?: boolean;
 }
 
 export interface MapPage {
@@ -125,14 +127,14 @@ export class SortedMap {
 
   /** Some entries of a range, of its end first with `reverse`. */
   async page(range: MapRange, options: StoreCallOptions, onRun?: OnRun): Promise<MapPage> {
-    const { reverse = false, limit } = range;
+    const { reverse = false, limit, keepsEmptyRuns = false } = range;
     let { from, to } = range;
     const entries: MapEntry[] = [];
     while (entries.length < limit && compareKeys(from, to) < 0) {
       const start = reverse ? to : from;
       const part = await this.#untilCurrent(start, reverse, options, (entry, call) => {
         onRun?.(entry);
-        const left = { from, to, reverse, limit: limit - entries.length };
+        const left = { from, to, reverse, limit: limit - entries.length, keepsEmptyRuns };
         return this.#readRun(entry, left, call);
       });
       entries.push(...part.entries);
@@ -144,18 +146,18 @@ export class SortedMap {
 
   /** All entries of a range, in their order: several runs at a time. */
   async *pages(
-    range: Pick<MapRange, 'from' | 'to'>,
+    range: Pick<MapRange, 'from' | 'to' | 'keepsEmptyRuns'>,
     options: StoreCallOptions,
     onRun?: OnRun,
   ): AsyncGenerator<readonly MapEntry[]> {
-    const { from, to } = range;
+    const { from, to, keepsEmptyRuns = false } = range;
     if (compareKeys(from, to) >= 0) return;
     const [, ...runs] = await this.#directory.list(from, to, options);
     const starts = [from, ...runs.map(({ low }) => low)];
     for (let at = 0; at < starts.length; at += RUNS_AT_ONCE) {
       const parts = starts.slice(at, at + RUNS_AT_ONCE).map((start, index) => {
         const part = { from: start, to: starts[at + index + 1] ?? to };
-        return this.page({ ...part, limit: Infinity }, options, onRun);
+        return this.page({ ...part, limit: Infinity, keepsEmptyRuns }, options, onRun);
       });
       for (const { entries } of await Promise.all(parts)) yield entries;
     }
@@ -298,7 +300,7 @@ export class SortedMap {
 
   async #readRun(
     entry: RunEntry,
-    { from, to, reverse, limit }: Required<MapRange>,
+    { from, to, reverse, limit, keepsEmptyRuns }: Required<MapRange>,
     options: StoreReadOptions,
   ): Promise<{ readonly result: RunPart } | null> {
     const run = this.#store.partition(entry.name);
@@ -314,7 +316,7 @@ export class SortedMap {
     const entries = page.entries.filter(([key]) => compareKeys(key, high) < 0);
     const isWhole = page.next === null || entries.length < page.entries.length;
     const isEmpty = isWhole && entries.length === 0 && options.consistency !== 'local';
-    if (isEmpty) await this.#dropIfCovered(entry, bounds, { from, to });
+    if (isEmpty && !keepsEmptyRuns) await this.#dropIfCovered(entry, bounds, { from, to });
     const next = isWhole ? null : page.next;
     if (reverse) return { result: { entries, end: next ?? greater(low, from) } };
     return { result: { entries, end: lesser(high, to) } };

@@ -6,11 +6,12 @@ import { constraintCount } from '../../model/constraints/constraint.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { inParts } from './in-parts.ts';
 import { rowKey, type NewRow } from '../../model/index-entry.ts';
-import { areScattered, inBatches, insertIfNew } from './insert-new.ts';
+import { areScattered, inBatches, insertIfNew, type RowBatch } from './insert-new.ts';
 import type { SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { makeRoomForAll, planRow, type PlannedRow } from './planned-row.ts';
 import { prepareRows, type RowChange } from './row-writer.ts';
+import { isFarTooLarge, type PlannedWrite } from '../runs/run-split.ts';
 import { groupedByRuns } from '../runs/scattered-rows.ts';
 import { historians } from '../../support/row-changes.ts';
 import { bulkOptions, type StoreCallOptions, type StoreTransaction } from '../../support/store.ts';
@@ -55,6 +56,8 @@ interface Job extends OperationContext {
   /** The schema by which the rows were planned. */
   readonly schema: SchemaRecord;
   readonly options: BulkInsertOptions;
+  /** By the name of a run: the entries that have gone there since room was last made. */
+  readonly sent: Map<string, readonly PlannedWrite[]>;
 }
 
 /** Returns how many rows were written. */
@@ -84,12 +87,12 @@ export async function insertInBatches(
       bytes += row.byteCount;
       if (++count % ROWS_IN_ONE_TASK === 0) await sleep(layout.environment, 0);
       if (rows.length < PLANNED_ROWS_MAX && bytes < PLANNED_BYTES_MAX) continue;
-      await begin(batches, rows, { ...context, schema, options });
+      await begin(batches, rows, { ...context, schema, options, sent: new Map() });
       schema = await layout.schema(1);
       rows = [];
       bytes = 0;
     }
-    await begin(batches, rows, { ...context, schema, options });
+    await begin(batches, rows, { ...context, schema, options, sent: new Map() });
   } finally {
     await batches.end(); // Whatever happens, nothing is being written any more when the caller hears of it.
   }
@@ -128,19 +131,54 @@ async function addAsOne(batches: Batches, rows: readonly PlannedRow[], job: Job)
   await batches.end();
 }
 
-/** Most rows of an import are new, so that is tried first. */
+/**
+ * The room that was made for the rows may be gone: any reader drops the runs that are still empty, and a split may have
+ * failed. So room is made again for the rest, as soon as a run would get far more than its share.
+ */
 async function addInOrder(batches: Batches, rows: readonly PlannedRow[], job: Job): Promise<void> {
-  const { schema, options } = job;
-  for await (const batch of inBatches(rows)) {
-    const keys = keysOf(batch.rows);
-    await batches.add(keys, async onProgress => {
-      for (const key of keys) job.onWrite(key);
-      // A single row may be larger than a batch, and gains nothing from one.
-      if (keys.length > 1 && (await insertIfNew(job, schema, batch, options))) return;
-      await writeEach(batch.rows, job, onProgress);
-    });
-    if (isConstrained(job)) await batches.end();
+  let rest = rows;
+  let hasNewRoom = false;
+  for (;;) {
+    let count = 0;
+    for await (const batch of inBatches(rest)) {
+      // The first batch after new room goes in any case, so that the import advances.
+      if (!noteSent(job, batch) && !hasNewRoom) break;
+      await addBatch(batches, batch, job);
+      count += batch.rows.length;
+      hasNewRoom = false;
+    }
+    rest = rest.slice(count);
+    if (rest.length === 0) return;
+
+    await batches.end();
+    await makeRoomForAll(job.layout, rest);
+    job.sent.clear();
+    hasNewRoom = true;
   }
+}
+
+/** Returns whether all runs of the batch can take its entries. */
+function noteSent({ sent }: Job, { runs }: RowBatch): boolean {
+  let fits = true;
+  for (const [name, entries] of runs) {
+    const all = [...(sent.get(name) ?? []), ...entries];
+    sent.set(name, all);
+    fits &&= !isFarTooLarge(all);
+  }
+  return fits;
+}
+
+/** Most rows of an import are new, so that is tried first. */
+async function addBatch(batches: Batches, batch: RowBatch, job: Job): Promise<void> {
+  const { schema, options } = job;
+  const keys = keysOf(batch.rows);
+  await batches.add(keys, async onProgress => {
+    for (const key of keys) job.onWrite(key);
+    // A single row may be larger than a batch, and gains nothing from one.
+    if (keys.length > 1 && (await insertIfNew(job, schema, batch, options))) return;
+    await writeEach(batch.rows, job, onProgress);
+  });
+  if (isConstrained(job)) await batches.end();
 }
 
 /** Reads each row before it writes it, in several small transactions. */
