@@ -46,7 +46,7 @@ const REPEAT_COUNT = 3;
 /** What a library has left to do after a step would be in the way of the next measurement. */
 const SETTLE_MS = 2_000;
 
-/** A publisher pauses after each publication. An edit after this time does not wait for that. */
+/** A publisher pauses after each publication. An edit after this time waits only for the pause of a large view. */
 const EDIT_REST_MS = 5_000;
 
 const SIZE_LATE_MS = 600_000;

@@ -1,4 +1,5 @@
 // Whatever bytes a reader gets, it has exactly what a member has sealed, or the error `invalid-view`.
+import { Decoder } from '@msgpack/msgpack';
 import { concatBytes } from '@noble/hashes/utils.js';
 import { expect } from 'chai';
 import * as fc from 'fast-check';
@@ -136,6 +137,27 @@ describe('a sealed view', () => {
     }
   });
 
+  it('is decoded by its publisher only if a field seems too long', () => {
+    const rows = Array.from({ length: 3_000 }, (_, id) => ({ id, text: 'x'.repeat(1_000) }));
+    const likeHead = { id: -1, bytes: Uint8Array.of(0xc6, 0, 0x20, 0, 1) };
+    const original = Object.getOwnPropertyDescriptor(Decoder.prototype, 'decode')!;
+    let count = 0;
+    Decoder.prototype.decode = function (...args) {
+      count += 1;
+      return Reflect.apply(original.value as Decoder['decode'], this, args);
+    };
+
+    try {
+      expect(isWithinLimits(encodeBody({ tables: { rows }, files: {} }))).to.equal(true);
+      expect(count).to.equal(0);
+      const body = encodeBody({ tables: { rows: [likeHead, ...rows] }, files: {} });
+      expect(isWithinLimits(body)).to.equal(true);
+      expect(count).to.equal(1);
+    } finally {
+      Object.defineProperty(Decoder.prototype, 'decode', original);
+    }
+  });
+
   it('is refused above 1 MiB, above 16 MiB unpacked, and above two million parts', async () => {
     const bodyOf = (count: number, value: unknown) =>
       encodeBody({
@@ -150,7 +172,11 @@ describe('a sealed view', () => {
       2,
       Array.from({ length: BODY_PART_COUNT_MAX / 2 }, () => 0),
     );
-    for (const body of [bodyOf(16, new Uint8Array(BODY_BYTES_MAX / 16)), manyParts]) {
+    const longFields = ['x'.repeat(2 ** 21 + 1), new Uint8Array(2 ** 21 + 1)].map(value =>
+      bodyOf(1, value),
+    );
+    const tooLong = bodyOf(16, new Uint8Array(BODY_BYTES_MAX / 16));
+    for (const body of [tooLong, manyParts, ...longFields]) {
       expect([isWithinLimits(body), await openBody(body)]).to.eql([false, null]);
     }
 

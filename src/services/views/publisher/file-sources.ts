@@ -1,5 +1,6 @@
 import type { Tabring } from '../../../index.ts';
 import { Semaphore } from '../../../kit/semaphore.ts';
+import type { Attachment } from '../../collections/index.ts';
 import { isAttachment } from '../../collections/remote/view-side.ts';
 import { loadAttachmentCode } from '../attachment-code.ts';
 import type { Body } from '../view-body.ts';
@@ -28,8 +29,7 @@ export class FileSources {
   /** The sources of all fields of these rows that hold an attachment. */
   async of(tables: Body['tables']): Promise<Body['files']> {
     const generation = this.#generation;
-    const values: unknown[] = Object.values(tables).flatMap(rows => rows.flatMap(Object.values));
-    const files = new Map(values.filter(isAttachment).map(file => [file.id, file]));
+    const files = attachmentsIn(tables);
     if (files.size === 0) {
       this.stop();
       return {};
@@ -68,4 +68,17 @@ export class FileSources {
       this.#stops.delete(digit);
     }
   }
+}
+
+/** By the ids of their files. */
+function attachmentsIn(tables: Body['tables']): Map<string, Attachment> {
+  const files = new Map<string, Attachment>();
+  for (const rows of Object.values(tables)) {
+    for (const row of rows) {
+      for (const value of Object.values<unknown>(row)) {
+        if (typeof value === 'object' && isAttachment(value)) files.set(value.id, value);
+      }
+    }
+  }
+  return files;
 }

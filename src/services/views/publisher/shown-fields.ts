@@ -29,7 +29,8 @@ export function fieldsOf(tables: Body['tables'], found: readonly FoundRows[]): S
     // Rows may be published under another name than that of their collection.
     const own = found.filter(({ name }) => name === table);
     const storedOf = lookUpIn(own.length > 0 ? own : found);
-    for (const row of rows) compare(row, storedOf(row), { path: table, depth: 1 }, fields);
+    const place: Place = { path: table, depth: 1, inner: new Map() };
+    for (const row of rows) compare(row, storedOf(row), place, fields);
   }
   return fields;
 }
@@ -51,31 +52,42 @@ function lookUpIn(found: readonly FoundRows[]): (row: StoredRow) => StoredRow | 
   };
 }
 
-type Place = { readonly path: string; readonly depth: number };
+/** `inner` has the places of its fields by their names, so that all rows share each path. */
+type Place = { readonly path: string; readonly depth: number; readonly inner: Map<string, Place> };
+
+function placeIn({ path, depth, inner }: Place, name: string): Place {
+  const known = inner.get(name);
+  if (known) return known;
+
+  const place: Place = { path: path + SEPARATOR + name, depth: depth + 1, inner: new Map() };
+  inner.set(name, place);
+  return place;
+}
 
 function compare(shown: unknown, stored: unknown, place: Place, fields: ShownFields): void {
   if (Array.isArray(shown)) {
     const members: unknown[] =
       Array.isArray(stored) && stored.length === shown.length ? stored : [];
-    for (const [at, member] of shown.entries()) compare(member, members[at], place, fields);
+    shown.forEach((member: unknown, at) => {
+      if (typeof member === 'object') compare(member, members[at], place, fields);
+    });
     return;
   }
   if (!hasFields(shown) || place.depth > DEPTH_MAX) return;
 
   const original = hasFields(stored) ? stored : {};
-  for (const [name, value] of Object.entries(shown)) {
+  for (const name of Object.keys(shown)) {
+    const value = shown[name];
     if (isEmpty(value)) continue;
 
-    const path = place.path + SEPARATOR + name;
-    fields.shown.add(path);
-    if (typeof value === 'object') {
-      compare(value, original[name], { path, depth: place.depth + 1 }, fields);
-    }
+    const inner = placeIn(place, name);
+    fields.shown.add(inner.path);
+    if (typeof value === 'object') compare(value, original[name], inner, fields);
   }
 
-  for (const [name, value] of Object.entries(original)) {
+  for (const name of Object.keys(original)) {
     const isGone = !Object.hasOwn(shown, name) || isEmpty(shown[name]);
-    if (isGone && !isEmpty(value)) fields.omitted.add(place.path + SEPARATOR + name);
+    if (isGone && !isEmpty(original[name])) fields.omitted.add(placeIn(place, name).path);
   }
 }
 
