@@ -6,6 +6,10 @@ export interface Unsaved {
   readonly base: number;
   /** The text of that revision, if it was still waiting in the outbox. */
   readonly from?: string | undefined;
+  /** The shared session that has a copy of the text, also after this tab has left it. */
+  readonly session?: string | undefined;
+  /** The id of the rejected save whose text this continues. */
+  readonly rejectedSave?: string | undefined;
 }
 
 /** Each network has an address of its own, and so texts of its own. */
@@ -46,6 +50,8 @@ function isUnsaved(value: unknown): value is Unsaved {
     typeof value.text === 'string' &&
     'base' in value &&
     typeof value.base === 'number' &&
-    (!('from' in value) || typeof value.from === 'string')
+    ['from', 'session', 'rejectedSave'].every(
+      name => !(name in value) || typeof Reflect.get(value, name) === 'string',
+    )
   );
 }

@@ -67,6 +67,14 @@ export async function saveOrQueue(
   return { type: 'queued' };
 }
 
+/** Takes a rejected save off the outbox's list. Call it once a later save has its text. */
+export async function dismissSave({ ring }: Wiki, save: string): Promise<void> {
+  const rejected = outbox(ring).state.rejected.find(
+    ({ name, args }) => name === 'wiki.save' && (args as Save).save === save,
+  );
+  if (rejected) await outbox(ring).dismiss(rejected.id);
+}
+
 /** Online, waits until the local copy has what this tab has written or heard of. */
 export async function refreshCopy({ ring }: Wiki): Promise<void> {
   const { status, pending } = outbox(ring).state;

@@ -54,6 +54,24 @@ export async function savePage(wiki: Wiki, draft: Draft): Promise<Outcome> {
   }
 }
 
+/**
+ * Saves exactly this text, without a merge. What others have saved since `base` stays in the history.
+ * `replaced` is the revision that the page had before: it equals `revision` if the page had this text already.
+ */
+export async function replacePage(
+  wiki: Wiki,
+  draft: Draft,
+): Promise<{ readonly revision: number; readonly replaced: number }> {
+  const save = newSaveName();
+  let { base } = draft;
+  for (let count = 0; count < MERGES_MAX; count++) {
+    const attempt = await untilConfirmed(wiki, { ...draft, base, save });
+    if (attempt.type === 'saved') return { revision: attempt.revision, replaced: base };
+    base = attempt.page.revision;
+  }
+  throw new Error('Others keep changing this page. Try again.');
+}
+
 /** A draft with the id of its save. */
 export type Save = Draft & { readonly save: string };
 

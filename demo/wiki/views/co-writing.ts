@@ -5,6 +5,8 @@ import type { Unsaved } from '../drafts.ts';
 import type { SharedText } from '../shared-text.ts';
 
 export interface CoWritingPorts {
+  /** The editor's text now. */
+  ownText(): string;
   /** Others have changed the text, or saved it. */
   onText(draft: Unsaved): void;
   /** Another text has taken the place of this one: it is not shared any more. */
@@ -29,6 +31,7 @@ export class CoWriting implements ReactiveController {
   #isStarting = false;
   /** The editor was left. */
   #isGone = false;
+  #isCancelled = false;
 
   constructor(host: ReactiveControllerHost, ports: CoWritingPorts) {
     this.#host = host;
@@ -40,21 +43,24 @@ export class CoWriting implements ReactiveController {
     return this.#shared !== undefined;
   }
 
-  async start(wiki: Wiki, draft: Unsaved & { readonly title: string }): Promise<void> {
+  async start(wiki: Wiki, page: { readonly title: string; readonly base: number }): Promise<void> {
     if (this.#isStarting || this.#shared) return;
     this.#isStarting = true;
     try {
       // Only those who write together need Yjs.
       const { SharedText } = await import('../shared-text.ts');
-      this.#shared = await SharedText.open(wiki, draft, {
+      this.#shared = await SharedText.open(wiki, page, {
+        ownText: () => this.#ports.ownText(),
         onChange: (text, base) => {
-          if (this.#shared) this.#ports.onText({ text, base }); // What comes while it ends is for others.
+          // What comes while it ends is for others.
+          if (this.#shared) this.#ports.onText({ text, base, session: this.#shared.session });
         },
         onEnd: () => {
           void this.stop();
           this.#ports.onEnd();
         },
       });
+      if (this.#isCancelled) return await this.cancel(wiki, this.#shared.session);
       if (this.#isGone) return await this.stop();
       this.#ports.onText(this.#shared);
     } finally {
@@ -73,6 +79,16 @@ export class CoWriting implements ReactiveController {
     this.#shared = undefined;
     this.#host.requestUpdate();
     await shared?.close();
+  }
+
+  /** Stops, and keeps the next writer from getting the text of `session`, or of a session that is still opening. */
+  async cancel(wiki: Wiki, session: string | undefined): Promise<void> {
+    this.#isCancelled = true;
+    await this.stop();
+    if (session === undefined) return;
+
+    const { cancelSession } = await import('../shared-text.ts');
+    await cancelSession(wiki, session);
   }
 
   hostConnected(): void {

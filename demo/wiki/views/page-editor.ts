@@ -5,7 +5,7 @@ import { authorName, readAuthor, writeAuthor } from '../author.ts';
 import type { PageRow } from '../collections.ts';
 import { forgetDraft, keepDraft, readDraft, type Unsaved } from '../drafts.ts';
 import { PictureInput } from '../pictures/picture-input.ts';
-import { refreshCopy, saveOrQueue, type QueuedDraft } from '../queued-save.ts';
+import { dismissSave, refreshCopy, saveOrQueue, type QueuedDraft } from '../queued-save.ts';
 import { addressOf } from '../routes.ts';
 import type { Outcome } from '../save.ts';
 import { idOf, isTitle, TITLE_RULE } from '../titles.ts';
@@ -38,9 +38,11 @@ export class WikiEditor extends WikiElement {
   });
 
   readonly #others = new CoWriting(this, {
+    ownText: () => this.draft?.text ?? '',
     onText: draft => void this.#takeOver(draft),
     onEnd: () =>
-      (this.said = 'Shared editing has ended: other tabs started again from a newer revision.'),
+      (this.said =
+        'Shared editing has ended: another tab has started it again. Your text is still here.'),
   });
 
   readonly #pictures = new PictureInput(this, {
@@ -148,7 +150,8 @@ export class WikiEditor extends WikiElement {
   }
 
   #change(text: string, base = this.draft?.base ?? 0): void {
-    this.draft = { text, base, from: base === this.draft?.base ? this.draft.from : undefined };
+    const from = base === this.draft?.base ? this.draft.from : undefined;
+    this.draft = { ...this.draft, text, base, from };
     keepDraft(this.page, this.draft);
     this.#others.write(this.draft);
   }
@@ -158,7 +161,7 @@ export class WikiEditor extends WikiElement {
     if (this.#others.isOn) return this.#others.stop();
     if (this.draft === null) return;
     try {
-      await this.#others.start(this.wiki, { ...this.draft, title: this.page });
+      await this.#others.start(this.wiki, { title: this.page, base: this.draft.base });
       this.said = 'Everyone who selects “Write together” on this page sees what you type.';
     } catch (error) {
       this.said = explain(error);
@@ -166,9 +169,9 @@ export class WikiEditor extends WikiElement {
   }
 
   /** Others have changed the text: the cursor stays where it was in it. */
-  async #takeOver({ text, base }: Unsaved): Promise<void> {
+  async #takeOver({ text, base, session }: Unsaved): Promise<void> {
     const field = this.querySelector('textarea');
-    this.draft = { text, base };
+    this.draft = { ...this.draft, text, base, session, from: undefined };
     keepDraft(this.page, this.draft);
     if (!field || field.value === text) return;
     const change = changeBetween(field.value, text);
@@ -178,9 +181,10 @@ export class WikiEditor extends WikiElement {
     field.setSelectionRange(moveCursor(start, change), moveCursor(end, change));
   }
 
-  #giveUp(): void {
+  async #giveUp(): Promise<void> {
+    await this.#others.cancel(this.wiki, this.draft?.session).catch(reportError);
     forgetDraft(this.page);
-    location.hash = addressOf('page', this.page);
+    if (this.isConnected) location.hash = addressOf('page', this.page);
   }
 
   #onKeyDown(event: KeyboardEvent): void {
@@ -234,6 +238,9 @@ export class WikiEditor extends WikiElement {
   }
 
   #leave(said: string): void {
+    const rejectedSave = this.draft?.rejectedSave;
+    if (rejectedSave !== undefined) dismissSave(this.wiki, rejectedSave).catch(reportError);
+
     void this.#others.stop();
     forgetDraft(this.page);
     // Unless the user has navigated away.

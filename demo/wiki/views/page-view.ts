@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit';
-import { property, state } from 'lit/decorators.js';
-import { RowsController } from 'tabring/collections';
+import { property } from 'lit/decorators.js';
+import { LiveController, RowsController, type StoreTransaction } from 'tabring/collections';
 import { linksTo, type PageRow, type Wiki } from '../collections.ts';
 import { linksOf } from '../markup.ts';
 import { addressOf, FIRST_PAGE } from '../routes.ts';
@@ -15,8 +15,6 @@ const BACKLINKS_MAX = 200;
 export class WikiPage extends WikiElement {
   /** The title, as the address has it. */
   @property() page = '';
-  /** Pages that the text links to, and that are not there. */
-  @state() missing: ReadonlySet<string> = new Set();
 
   readonly #page = new RowsController(this, () => this.wiki.pages.where({ id: idOf(this.page) }), {
     size: 1,
@@ -26,17 +24,13 @@ export class WikiPage extends WikiElement {
     () => this.wiki.links.where({ id: linksTo('link', this.page) }),
     { size: BACKLINKS_MAX },
   );
-  #checkedText = '';
-
-  protected override updated(): void {
-    const text = this.#page.rows[0]?.text ?? '';
-    if (text === this.#checkedText) return;
-    this.#checkedText = text;
-    findMissing(this.wiki, text).then(
-      missing => (this.missing = missing),
-      () => {}, // The links are then not marked as missing; following one shows the error.
-    );
-  }
+  /** The ids of the pages that the text links to, and that are not there. Until it is read, no link is marked. */
+  readonly #missing = new LiveController(
+    this,
+    () => this.wiki.ring,
+    tx => findMissing(this.wiki, tx, this.page),
+    () => [this.page],
+  );
 
   protected override render(): TemplateResult {
     const { rows, isLoading, error } = this.#page.state;
@@ -62,7 +56,7 @@ export class WikiPage extends WikiElement {
         ${
           text.trim() === ''
             ? html`<p class="hint">This page is empty. Its history has the earlier revisions.</p>`
-            : renderMarkup(text, this.missing)
+            : renderMarkup(text, new Set(this.#missing.value))
         }
       </div>
       ${renderCategories(text)}${this.#renderBacklinks()}
@@ -118,10 +112,13 @@ function renderCategories(text: string): TemplateResult | typeof nothing {
   </nav>`;
 }
 
-async function findMissing(wiki: Wiki, text: string): Promise<ReadonlySet<string>> {
-  const ids = linksOf(text)
+async function findMissing(wiki: Wiki, tx: StoreTransaction, title: string): Promise<string[]> {
+  const pages = wiki.pages.in(tx);
+  const page = await pages.get(idOf(title));
+  const ids = linksOf(page?.text ?? '')
     .filter(({ type }) => type === 'link')
-    .map(({ title }) => idOf(title));
-  const pages = await Promise.all(ids.map(id => wiki.pages.get(id, { optimistic: true })));
-  return new Set(ids.filter((_, at) => pages[at] === undefined));
+    .map(link => idOf(link.title));
+
+  const targets = await Promise.all(ids.map(id => pages.get(id)));
+  return ids.filter((_, at) => targets[at] === undefined);
 }

@@ -2,8 +2,9 @@ import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property, state } from 'lit/decorators.js';
 import { authorName } from '../author.ts';
 import { revisionId, type ChangeRow, type PageRow, type Wiki } from '../collections.ts';
+import { refreshCopy } from '../queued-save.ts';
 import { addressOf } from '../routes.ts';
-import { savePage } from '../save.ts';
+import { replacePage } from '../save.ts';
 import { idOf } from '../titles.ts';
 import { timeAgo } from '../words.ts';
 import { renderChanges } from './render-comparison.ts';
@@ -84,11 +85,17 @@ export class WikiRevision extends WikiElement {
     const author = authorName(this.wiki.ring);
     try {
       const draft = { title, text, base: current.revision, author, note };
-      const outcome = await savePage(this.wiki, draft);
-      if (outcome.type === 'conflict') {
-        throw new Error('The page was changed meanwhile. Check its history and try again.');
-      }
-      const said = `${note}, saved as revision ${outcome.revision}.`;
+      const { revision, replaced } = await replacePage(this.wiki, draft);
+      await refreshCopy(this.wiki);
+
+      const unseen =
+        replaced === current.revision
+          ? ''
+          : ` Revision ${replaced} was saved meanwhile, and stays in the history.`;
+      const said =
+        revision === replaced
+          ? `The page already has the text of revision ${change.number}.`
+          : `${note}, saved as revision ${revision}.${unseen}`;
       this.dispatchEvent(new PageSavedEvent(title, said));
     } catch (error) {
       this.error = error;

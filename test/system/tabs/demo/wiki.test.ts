@@ -78,6 +78,27 @@ async function untilShown(tab: Tab, text: string, selector = 'wiki-app'): Promis
   );
 }
 
+async function untilWritten(tab: Tab, text: string): Promise<void> {
+  await tab.waitFor(wanted => document.querySelector('textarea')?.value === wanted, {
+    arg: text,
+    timeoutMs: PATIENCE_MS,
+    what: `${tab.name} has “${text}”`,
+    state: () => document.querySelector('textarea')?.value,
+  });
+}
+
+/** Shares the open editor's text, and returns what it is then. */
+async function writeTogether(tab: Tab): Promise<string> {
+  await tab.page.getByRole('button', { name: 'Write together' }).click();
+  await untilShown(tab, 'sees what you type', '.said');
+  return textOf(tab).inputValue();
+}
+
+async function cancel(tab: Tab): Promise<void> {
+  await tab.page.getByRole('button', { name: 'Cancel' }).click();
+  await textOf(tab).waitFor({ state: 'detached' });
+}
+
 async function search(tab: Tab, words: string): Promise<void> {
   await tab.page.getByRole('searchbox').fill(words);
 }
@@ -192,23 +213,18 @@ describe('the wiki, in two tabs', () => {
 
     await goTo(ann, { view: 'revision', title: 'Tea', revision: '4' });
     await untilShown(ann, 'Yellow', '.comparison ins');
+    await addLine(bob, 'Tea', 'Coffee is no tea.');
     await ann.page.getByRole('button', { name: 'Restore revision 4' }).click();
+    await untilShown(ann, 'saved as revision 7. Revision 6 was saved meanwhile', '.done');
     await untilShown(bob, 'Yellow tea is best.', '.prose');
+    assert.doesNotMatch(await bob.page.locator('.prose').innerText(), /Coffee/);
   });
 
   it('lets several people write in one text at once, and one of them save it', async () => {
     await write(ann, 'Poem', 'Roses are red.');
-    const untilWritten = (tab: Tab, text: string): Promise<unknown> =>
-      tab.waitFor(wanted => document.querySelector('textarea')?.value === wanted, {
-        arg: text,
-        timeoutMs: PATIENCE_MS,
-        what: `${tab.name} has “${text}”`,
-        state: () => document.querySelector('textarea')?.value,
-      });
     for (const tab of [ann, bob]) {
       await beginEdit(tab, 'Poem');
-      await tab.page.getByRole('button', { name: 'Write together' }).click();
-      await untilShown(tab, 'sees what you type', '.said');
+      await writeTogether(tab);
     }
     await textOf(ann).press('Control+End');
     await textOf(bob).press('Control+Home');
@@ -234,18 +250,73 @@ describe('the wiki, in two tabs', () => {
     const state = `Uint8Array.of(${Y.encodeStateAsUpdate(doc).join()})`;
     const row = `{ id: 'song', session: '1-2-3', base: 1, state: ${state} }`;
     await ann.page.evaluate(`document.querySelector('wiki-app').wiki.shared.put(${row})`);
-    const join = async (tab: Tab): Promise<string> => {
-      await beginEdit(tab, 'Song');
-      await tab.page.getByRole('button', { name: 'Write together' }).click();
-      await untilShown(tab, 'sees what you type', '.said');
-      return textOf(tab).inputValue();
-    };
-    assert.equal(await join(ann), 'La la, unsaved');
+    await beginEdit(ann, 'Song');
+    assert.equal(await writeTogether(ann), 'La la, unsaved');
     await textOf(ann).fill('La la, unsaved still');
-    await ann.page.getByRole('button', { name: 'Cancel' }).click();
+    await goTo(ann, { title: 'Song' });
     await untilShown(ann, 'La', '.prose');
-    assert.equal(await join(ann), 'La la, unsaved still');
-    await ann.page.getByRole('button', { name: 'Cancel' }).click();
+
+    await beginEdit(bob, 'Song');
+    await writeTogether(bob);
+    await untilWritten(bob, 'La la, unsaved still');
+    await cancel(bob);
+  });
+
+  it('gives the next writer no text that the last one has cancelled', async () => {
+    await write(ann, 'Story', 'Once.');
+    await beginEdit(ann, 'Story');
+    await writeTogether(ann);
+    await textOf(ann).fill('Nonsense.');
+    await cancel(ann);
+
+    await beginEdit(bob, 'Story');
+    await textOf(bob).fill('Twice.');
+    assert.equal(await writeTogether(bob), 'Twice.');
+
+    // Bob is still writing, so Ann's next "Cancel" neither takes his text nor ends his session.
+    await beginEdit(ann, 'Story');
+    await writeTogether(ann);
+    await untilWritten(ann, 'Twice.');
+    await cancel(ann);
+    await untilShown(ann, 'Once.', '.prose');
+    await textOf(bob).fill('Thrice.');
+
+    // He cancels in a later editor, which has his draft but no open session.
+    await goTo(bob, { title: 'Story' });
+    await untilShown(bob, 'Once.', '.prose');
+    assert.equal(await beginEdit(bob, 'Story'), 'Thrice.');
+    await cancel(bob);
+    await beginEdit(ann, 'Story');
+    assert.equal(await writeTogether(ann), 'Once.');
+    await cancel(ann);
+  });
+
+  it('stops saying "Not saved" when the text of a rejected save has been saved', async () => {
+    await write(bob, 'Story', 'Long ago.');
+    // A draft that continues an offline edit goes through the outbox.
+    await ann.evaluate(() => {
+      const draft = { text: 'Yesterday.', base: 1, from: 'Once.' };
+      sessionStorage.setItem(`tabring-wiki draft ${location.search} story`, JSON.stringify(draft));
+    });
+    await beginEdit(ann, 'Story');
+    await textOf(ann).press('Control+Enter');
+    await ann.page.getByRole('button', { name: 'Open in the editor' }).click();
+    await untilWritten(ann, 'Long ago.\nYesterday.');
+    assert.equal(await save(ann), 'saved');
+    await ann.page.getByText('All changes saved').waitFor();
+    assert.equal(await ann.page.getByText('Not saved').count(), 0);
+  });
+
+  it('shows in links and in "All pages" what another tab has written', async () => {
+    await write(ann, 'Story', 'See [[Sequel]].');
+    await ann.page.locator('.prose a.missing').waitFor();
+    await write(bob, 'Sequel', 'Later.');
+    await ann.page.locator('.prose a:not(.missing)').waitFor();
+
+    await goTo(ann, { view: 'all' });
+    await untilShown(ann, 'Sequel', 'wiki-all');
+    await write(bob, 'Trilogy', 'Last.');
+    await untilShown(ann, 'Trilogy', 'wiki-all');
   });
 
   it('is used with the keyboard alone, from the first page to its category and the pages that link to it', async () => {
