@@ -14,6 +14,8 @@ function describe({ changes }: HistoryEntry): string | undefined {
   if (collection !== 'cards') return undefined;
   const { title, list } = { ...unchanged, ...before, ...after } as Partial<Card>;
   const card = title === undefined ? 'a card' : `“${title}”`;
+  const { title: former = title } = { ...before } as Partial<Card>;
+  if (former !== title) return `Renamed “${former}” to ${card}`;
   return type === 'update' && list ? `Moved ${card} to ${list}` : `${verb} ${card}`;
 }
 

@@ -1,25 +1,28 @@
 import { useEffect, useMemo, useState, type DragEvent } from 'react';
 import type { Tabring } from 'tabring';
+import type { RowsState } from 'tabring/collections';
 import { usePresence, useRows, useSearch, useUndo } from 'tabring/react';
 import { BoardHistory } from './board-history.tsx';
-import { CardView, TextForm, type BoardProps } from './card-view.tsx';
+import type { CardDrafts } from './card-drafts.ts';
+import { CardView, type BoardProps } from './card-view.tsx';
 import { addCard, LISTS, moveCard, openBoard, type Card, type Data } from './data.ts';
 import { OutboxView } from './outbox-view.tsx';
 import { ReadLink } from './read-link.tsx';
 import { addSampleCards } from './sample-cards.ts';
+import { TextForm } from './text-form.tsx';
 
 /** The board of one network. `name` is shown to the other users. */
 export function Board({
   ring,
   name,
   hasSamples,
-  hasReadLink,
+  vaultServer,
 }: {
   ring: Tabring;
   name: string;
   hasSamples?: boolean;
-  /** Needs a vault. */
-  hasReadLink?: boolean;
+  /** The signaling server, if it keeps the board in a vault. The board then offers a read link. */
+  vaultServer?: string | undefined;
 }) {
   const data = useMemo(() => openBoard(ring, name), [ring, name]);
   useEffect(() => {
@@ -31,7 +34,7 @@ export function Board({
   return (
     <>
       <Lists data={data} />
-      {hasReadLink && <ReadLink data={data} />}
+      {vaultServer && <ReadLink data={data} signaling={vaultServer} />}
       <BoardHistory history={data.changes} />
     </>
   );
@@ -39,6 +42,9 @@ export function Board({
 
 function Lists({ data }: { data: Data }) {
   const { undo, presence } = data;
+  // One query for all lists, so that a card leaves one and enters the next in the same render, and keeps the focus.
+  const cards = useRows(data.cards.where({}).orderBy(['list', 'place']));
+  const [drafts] = useState<CardDrafts>(() => new Map());
   const [text, setText] = useState('');
   const { rows: found } = useSearch(data.cards, text, { limit: 1_000 });
   const { canUndo, canRedo } = useUndo(undo);
@@ -70,9 +76,12 @@ function Lists({ data }: { data: Data }) {
       </div>
       <OutboxView ring={data.ring} />
       {problem && <p role="alert">{problem}</p>}
+      {cards.error !== null && (
+        <p role="alert">The lists may be out of date: {messageOf(cards.error)}</p>
+      )}
       <div className="lists">
         {LISTS.map(list => (
-          <List key={list} {...{ data, run, list }} found={text ? found : null} />
+          <List key={list} {...{ data, drafts, run, list, cards }} found={text ? found : null} />
         ))}
       </div>
     </div>
@@ -81,13 +90,15 @@ function Lists({ data }: { data: Data }) {
 
 interface ListProps extends BoardProps {
   readonly list: string;
+  /** The cards of all lists. */
+  readonly cards: RowsState<Card>;
   /** The search results; null without a search. */
   readonly found: readonly Card[] | null;
 }
 
-function List({ data, run, list, found }: ListProps) {
-  const query = data.cards.where({ list }).orderBy('place');
-  const { rows, pending, isLoading, error } = useRows(query, { size: 1_000 });
+function List({ data, drafts, run, list, cards, found }: ListProps) {
+  const { pending, isLoading, error } = cards;
+  const rows = cards.rows.filter(card => card.list === list);
   const onDrop = (event: DragEvent) => {
     if (event.defaultPrevented) return; // A card has handled the drop.
     event.preventDefault();
@@ -96,7 +107,6 @@ function List({ data, run, list, found }: ListProps) {
   return (
     <section aria-label={list} onDragOver={event => event.preventDefault()} onDrop={onDrop}>
       <h3>{list}</h3>
-      {error !== null && <p role="alert">This list may be out of date: {messageOf(error)}</p>}
       {rows.length === 0 && error === null && (
         <p className="hint">{isLoading ? 'Loading…' : 'No cards yet.'}</p>
       )}
@@ -106,7 +116,7 @@ function List({ data, run, list, found }: ListProps) {
             <CardView
               key={card.id}
               isPending={pending.has(card.id)}
-              {...{ data, run, card, index }}
+              {...{ data, drafts, run, card, index }}
             />
           ),
         )}

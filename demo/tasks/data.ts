@@ -3,6 +3,17 @@ import type { Tabring } from 'tabring';
 import { actions, collection, CollectionError, Presence, UndoManager } from 'tabring/collections';
 import { history } from 'tabring/collections/history';
 import * as v from 'valibot';
+import {
+  checkContents,
+  checkPicture,
+  checkPosition,
+  checksumOf,
+  checkTitle,
+  summarize,
+  type Contents,
+  type Position,
+  type Summary,
+} from './unseen.ts';
 
 export const LISTS = ['To do', 'Doing', 'Done'];
 const PICTURE_PIXELS = 1_000;
@@ -14,10 +25,14 @@ const COMMENT = v.object({ id: v.string(), card: v.string(), at: v.string(), tex
 const PICTURE = v.object({ id: v.string(), bytes: v.instance(Uint8Array) });
 export type Card = v.InferOutput<typeof CARD>;
 export type Comment = v.InferOutput<typeof COMMENT>;
+export type Picture = v.InferOutput<typeof PICTURE>;
 export type Data = ReturnType<typeof openBoard>;
 
 /** The title is in each action, so that the outbox can name the card. */
 type Named = Pick<Card, 'id' | 'title'>;
+
+/** What the author has seen: see `unseen.ts`. Stored: missing in the actions of 0.9.0, which commit unchecked. */
+type Seen<Value> = { readonly seen?: Value };
 
 export function openBoard(ring: Tabring, name: string) {
   const cards = collection(ring, 'cards', {
@@ -39,19 +54,35 @@ export function openBoard(ring: Tabring, name: string) {
   });
   const edits = actions(ring, 'board', {
     addCard: (tx, card: Card) => cards.in(tx).insert(card),
-    moveCard: (tx, { id, list, place }: Card) =>
-      cards.in(tx).update(id, { list, place }).catch(explain),
-    // An action may be committed days after it was made. The query also finds the comments that others have added since.
-    async deleteCard(tx, { id }: Named) {
+    async renameCard(tx, { id, title, seen }: Named & { seen: string }) {
+      const card = await cards.in(tx).get(id);
+      if (card) checkTitle(card, [seen, title]);
+      await cards.in(tx).update(id, { title }).catch(explain);
+    },
+    async moveCard(tx, { id, list, place, seen }: Card & Seen<Position>) {
+      const card = await cards.in(tx).get(id);
+      if (card && seen) checkPosition(card, [seen, { list, place }]);
+      await cards.in(tx).update(id, { list, place }).catch(explain);
+    },
+    async deleteCard(tx, { id, seen }: Named & Seen<Summary>) {
+      const card = await cards.in(tx).get(id);
       const own = await comments.in(tx).where({ card: id }).all();
+      const picture = await pictures.in(tx).get(id);
+      if (card && seen) checkContents({ card, comments: own, picture }, seen);
+
       for (const comment of own) await comments.in(tx).delete(comment.id);
       await pictures.in(tx).delete(id);
       await cards.in(tx).delete(id);
     },
     addComment: (tx, { id, card, at, text }: Comment & Pick<Card, 'title'>) =>
       comments.in(tx).insert({ id, card, at, text }).catch(explain),
-    setPicture: (tx, { id, bytes }: Named & { bytes: Uint8Array<ArrayBuffer> }) =>
-      pictures.in(tx).put({ id, bytes }).catch(explain),
+    deleteComment: (tx, { id }: Pick<Comment, 'id' | 'text'> & Pick<Card, 'title'>) =>
+      comments.in(tx).delete(id),
+    async setPicture(tx, { id, bytes, seen }: Named & Picture & Seen<number | null>) {
+      const picture = await pictures.in(tx).get(id);
+      if (seen !== undefined) checkPicture(picture, [seen, checksumOf({ id, bytes }), null]);
+      await pictures.in(tx).put({ id, bytes }).catch(explain);
+    },
   });
   const presence = new Presence(ring, 'board', { name });
   const changes = history(ring, { of: [cards, comments, pictures], author: name });
@@ -87,15 +118,30 @@ export async function addCard(data: Data, list: string, title: string) {
   await data.undo.action(data.edits.addCard({ id, list, place, title }));
 }
 
-export async function moveCard(data: Data, id: string, list: string, to?: number) {
-  const card = await data.cards.get(id, OPTIMISTIC);
-  if (!card) return; // Something else was dropped on the list.
-  const place = await findPlace(data, list, id, to);
-  await data.undo.action(data.edits.moveCard({ ...card, list, place }));
+export async function renameCard({ edits, undo }: Data, id: string, title: string, seen: string) {
+  if (title !== seen) await undo.action(edits.renameCard({ id, title, seen }));
 }
 
-export async function deleteCard({ edits, undo }: Data, { id, title }: Card) {
-  await undo.action(edits.deleteCard({ id, title }));
+/** Settles when the last move is in the local rows. */
+let lastMove: Promise<unknown> = Promise.resolve();
+
+/** Moves take turns. Otherwise one of a held key would take the move before it for another person's. */
+export function moveCard(data: Data, id: string, list: string, to?: number): Promise<void> {
+  const move = lastMove.then(async () => {
+    const card = await data.cards.get(id, OPTIMISTIC);
+    if (!card) return; // Something else was dropped on the list.
+
+    const place = await findPlace(data, list, id, to);
+    const seen = { list: card.list, place: card.place };
+    await data.undo.action(data.edits.moveCard({ ...card, list, place, seen }));
+  });
+  lastMove = Promise.allSettled([move]);
+  return move;
+}
+
+export async function deleteCard({ edits, undo }: Data, shown: Contents) {
+  const { id, title } = shown.card;
+  await undo.action(edits.deleteCard({ id, title, seen: summarize(shown) }));
 }
 
 export async function addComment({ edits, undo }: Data, { id: card, title }: Card, text: string) {
@@ -104,13 +150,18 @@ export async function addComment({ edits, undo }: Data, { id: card, title }: Car
   );
 }
 
+export async function deleteComment({ edits, undo }: Data, { title }: Card, { id, text }: Comment) {
+  await undo.action(edits.deleteComment({ id, title, text }));
+}
+
 /** Scales the picture down, because a row is limited to 1 MiB. */
-export async function setPicture({ edits, undo }: Data, { id, title }: Card, file: File) {
+export async function setPicture({ edits, undo }: Data, shown: Contents, file: File) {
+  const { id, title } = shown.card;
   const image = await createImageBitmap(file);
   const scale = Math.min(1, PICTURE_PIXELS / Math.max(image.width, image.height));
   const canvas = new OffscreenCanvas(image.width * scale, image.height * scale);
   canvas.getContext('2d')?.drawImage(image, 0, 0, canvas.width, canvas.height);
   const blob = await canvas.convertToBlob({ type: 'image/webp' });
   const bytes = new Uint8Array(await blob.arrayBuffer());
-  await undo.action(edits.setPicture({ id, title, bytes }));
+  await undo.action(edits.setPicture({ id, title, bytes, seen: checksumOf(shown.picture) }));
 }

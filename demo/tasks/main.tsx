@@ -32,7 +32,7 @@ function App() {
         ring={ring}
         name={peerName(ring.id)}
         hasSamples={wantsSamples() && !isShared}
-        hasReadLink={isShared}
+        vaultServer={isShared ? options.signaling : undefined}
       />
       <StoredData ring={ring} />
     </>
@@ -44,8 +44,8 @@ find('ring-status', RingStatusElement).describe = describeConflict;
 // The fragment names the board.
 addEventListener('hashchange', () => location.reload());
 const isReader = location.hash.startsWith(VIEW_PREFIX);
-// The page's hints say how to edit.
-for (const hint of ['.lead', '#editing']) find(hint, HTMLElement).hidden = isReader;
+// The page's hints say how to edit, and its invitation is one to join the ring, which a reader cannot give.
+for (const part of ['.lead', '#editing', '#invite']) find(part, HTMLElement).hidden = isReader;
 const hasServer = options.signaling !== undefined;
 const page = (
   <StrictMode>

@@ -6,9 +6,11 @@ import 'tabring/collections/elements';
 
 const VERBS: Readonly<Record<string, string>> = {
   'board.addCard': 'Add',
+  'board.renameCard': 'Change a title to',
   'board.moveCard': 'Move',
   'board.deleteCard': 'Delete',
   'board.addComment': 'Comment on',
+  'board.deleteComment': 'Remove a comment on',
   'board.setPicture': 'Attach a picture to',
 };
 

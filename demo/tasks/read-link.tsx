@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'react';
+import { useView } from 'tabring/react';
 import { publish, type Publication } from 'tabring/views';
 import type { Data } from './data.ts';
 
@@ -20,10 +21,14 @@ function publishBoard(
   );
 }
 
+function linkOf(secret: string): string {
+  return new URL(VIEW_PREFIX + secret, location.href).href;
+}
+
 /** Makes and withdraws the link with which others can only read a shared board. */
-export function ReadLink({ data }: { readonly data: Data }) {
+export function ReadLink({ data, signaling }: { readonly data: Data; readonly signaling: string }) {
   const [shown, setShown] = useState<Publication>();
-  const [link, setLink] = useState('');
+  const [secret, setSecret] = useState('');
   const [notice, setNotice] = useState('');
   const onError = (error: unknown): void =>
     setNotice(error instanceof Error ? error.message : String(error));
@@ -33,11 +38,20 @@ export function ReadLink({ data }: { readonly data: Data }) {
     return () => publication.close();
   }, [data]);
 
+  // Any member can withdraw the link. This page follows it as a reader does, for as long as it shows it.
+  const { status } = useView(secret ? { signaling, secret } : null);
+  useEffect(() => {
+    if (status !== 'ended') return;
+    setSecret('');
+    setNotice('The link has been withdrawn.');
+  }, [status]);
+
   async function copy(): Promise<void> {
-    const url = new URL(VIEW_PREFIX + (await shown?.link()), location.href).href;
-    setLink(url);
+    if (!shown) return;
+    const made = await shown.link();
+    setSecret(made);
     // A browser may refuse the clipboard, such as Safari after a wait. The field shows the link anyway.
-    const isCopied = await navigator.clipboard.writeText(url).then(
+    const isCopied = await navigator.clipboard.writeText(linkOf(made)).then(
       () => true,
       () => false,
     );
@@ -48,7 +62,7 @@ export function ReadLink({ data }: { readonly data: Data }) {
 
   async function withdraw(): Promise<void> {
     await shown?.withdraw();
-    setLink('');
+    setSecret('');
     setNotice('The board has no read-only link now.');
   }
 
@@ -56,11 +70,11 @@ export function ReadLink({ data }: { readonly data: Data }) {
     <p className="shared read-link">
       <button onClick={() => void copy().catch(onError)}>Copy a read-only link</button>
       <button onClick={() => void withdraw().catch(onError)}>Withdraw it</button>
-      {link && (
+      {secret && (
         <input
           aria-label="Read-only link"
           readOnly
-          value={link}
+          value={linkOf(secret)}
           onFocus={event => event.target.select()}
         />
       )}

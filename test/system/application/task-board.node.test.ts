@@ -180,6 +180,44 @@ describe('a task board on collections with React, StrictMode and Vite', () => {
     await ann.card('Feed').locator('img').waitFor(PATIENCE);
   });
 
+  it('edits a title and removes a comment by keyboard, and refuses a title of spaces', async () => {
+    const { keyboard } = ann.page;
+    await ann.page.getByLabel('New card').first().fill('   ');
+    await keyboard.press('Enter');
+
+    await ann.card('Feed').focus();
+    for (const key of ['Tab', 'Enter', 'Control+a', 'Space', 'Enter']) await keyboard.press(key);
+    await keyboard.type(' Feed the cat ');
+    await keyboard.press('Enter');
+    await bob.untilShown({ 'To do': ['Bake', 'Water'], Done: ['Feed the cat'] });
+    await ann.untilShown({ 'To do': ['Bake', 'Water'], Done: ['Feed the cat'] });
+
+    // The card has the focus again. "Edit" and one arrow come before the comment's button.
+    for (const key of ['Tab', 'Tab', 'Tab', 'Enter']) await keyboard.press(key);
+    const comment = bob.page.getByText('It likes fish');
+    await comment.waitFor({ state: 'detached', ...PATIENCE });
+
+    await ann.click('Undo');
+    await comment.waitFor(PATIENCE);
+    await ann.click('Undo');
+    await bob.untilShown({ 'To do': ['Bake', 'Water'], Done: ['Feed'] });
+  });
+
+  it('keeps a half-typed comment and its cursor while another person moves the card', async () => {
+    await ann.card('Feed').getByLabel('Comment').fill('Twice day');
+    for (let left = 3; left > 0; left--) await ann.page.keyboard.press('ArrowLeft');
+
+    await bob.card('Feed').press('Shift+ArrowLeft');
+    await ann.untilShown({ 'To do': ['Bake', 'Water'], Doing: ['Feed'] });
+    await ann.page.keyboard.type('a ');
+    await ann.page.keyboard.press('Enter');
+    await bob.card('Feed').getByText('Twice a day').waitFor(PATIENCE);
+
+    await bob.click('Undo');
+    await ann.untilShown({ 'To do': ['Bake', 'Water'], Done: ['Feed'] });
+    assert.equal(await ann.card('Feed').getByLabel('Comment').inputValue(), '');
+  });
+
   it('finds cards, those that others add, too', async () => {
     await bob.page.getByLabel('Search').fill('watter');
     await bob.untilShown({ 'To do': ['Water'] });

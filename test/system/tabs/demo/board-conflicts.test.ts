@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import type { Locator } from 'playwright-core';
-import { NO_GRACE, withLab, type Lab, type Tab, type TabBrowser } from '../harness.ts';
+import { ROOT } from '../../../support/runner/files.ts';
+import { assertAccessible } from '../accessible.ts';
+import { NO_GRACE, withBrowser, withLab, type Lab, type Tab, type TabBrowser } from '../harness.ts';
 import { withServer } from '../rings.ts';
 
 type Lists = Readonly<Record<'To do' | 'Doing' | 'Done', readonly string[]>>;
@@ -137,6 +141,100 @@ describe('two people who edit the task board on different days', () => {
       for (const tab of meeting) {
         await untilBoard(tab, other!);
         await tab.page.locator('ring-status [part=conflicts]').waitFor({ state: 'detached' });
+      }
+    }));
+});
+
+async function rename(tab: Tab, title: string, next: string): Promise<void> {
+  await card(tab, title).getByRole('button', { name: 'Edit' }).click();
+  await enter(card(tab, title).getByLabel('Title'), next);
+  await card(tab, next).waitFor();
+}
+
+async function attach(tab: Tab, title: string, buffer: Buffer): Promise<void> {
+  const file = { name: 'picture.png', mimeType: 'image/png', buffer };
+  await card(tab, title).getByLabel('Picture').setInputFiles(file);
+  await card(tab, title).locator('img').waitFor();
+}
+
+async function deleteCard(tab: Tab, title: string): Promise<void> {
+  await card(tab, title).getByRole('button', { name: 'Delete' }).press('Enter');
+  await card(tab, title).waitFor({ state: 'detached' });
+}
+
+describe('a shared task board', () => {
+  it('rejects offline changes of what their author has not seen, and has a read link that any member withdraws', () =>
+    withBrowser(NO_GRACE, async (browser, lab) => {
+      // The first page links to this fragment.
+      const ann = await browser.openTab(
+        `/demo/tasks/index.html?signaling=${lab.signaling.url}#new`,
+      );
+      const titles = ['Paint', 'Sweep', 'Cook', 'Shop', 'Wash', 'Mend'];
+      for (const title of titles) await addCard(ann, 'To do', title);
+      await untilBoard(ann, { 'To do': titles, Doing: [], Done: [] });
+      const address = ann.page.url();
+
+      // Ann is offline. Her changes of "Wash" and "Mend" build on each other, and meet none of Bob's.
+      await lab.stopSignaling();
+      await move(ann, 'Paint', 'Doing');
+      await attach(ann, 'Sweep', await ann.page.screenshot());
+      await deleteCard(ann, 'Cook');
+      await rename(ann, 'Shop', 'Shop for two');
+      await move(ann, 'Wash', 'Doing');
+      await move(ann, 'Wash', 'Done');
+      await enter(card(ann, 'Mend').getByLabel('Comment'), 'No need');
+      await card(ann, 'Mend').getByText('No need').waitFor();
+      await deleteCard(ann, 'Mend');
+      await ann.page.getByText('8 changes waiting').waitFor();
+      await ann.page.goto('about:blank');
+      await lab.startSignaling();
+
+      const bob = await browser.openTab(address, await browser.newContext());
+      await move(bob, 'Paint', 'Doing');
+      await move(bob, 'Paint', 'Done');
+      await attach(bob, 'Sweep', await readFile(join(ROOT, 'demo/ring-of-nine-tabs.png')));
+      await enter(card(bob, 'Cook').getByLabel('Comment'), 'For six');
+      await card(bob, 'Cook').getByText('For six').waitFor();
+      await rename(bob, 'Shop', 'Shop for six');
+      await rename(bob, 'Wash', 'Wash up');
+      const kept = ['Sweep', 'Cook', 'Shop for six'];
+      await untilBoard(bob, { 'To do': [...kept, 'Wash up', 'Mend'], Doing: [], Done: ['Paint'] });
+
+      await ann.page.goto(address);
+      for (const told of [
+        /Move “Paint”\s+Somebody has moved it to “Done”/,
+        /Attach a picture to “Sweep”\s+Somebody has changed its picture/,
+        /Delete “Cook”\s+Somebody has added the comment “For six”/,
+        /“Shop for two”\s+Somebody has changed its title to “Shop for six”/,
+      ]) {
+        await ann.page.locator('[part=rejected]', { hasText: told }).waitFor();
+      }
+      // Both have put a card into the empty list "Done", so the two have one place, and their random ids decide.
+      await bob.page.getByRole('region', { name: 'Done' }).getByLabel('Wash up').waitFor();
+      await deleteCard(bob, 'Wash up');
+      for (const tab of [ann, bob]) {
+        await untilBoard(tab, { 'To do': kept, Doing: [], Done: ['Paint'] });
+      }
+      assert.equal(await ann.page.locator('[part=rejected]').count(), 4);
+      await assertAccessible(ann.page, 'the task board with rejected changes');
+
+      for (const { page } of [ann, bob]) {
+        await page.getByRole('button', { name: 'Copy a read-only link' }).click();
+        await page.getByLabel('Read-only link').waitFor();
+      }
+      const link = await ann.page.getByLabel('Read-only link').inputValue();
+      const { page: reader } = await browser.openTab(link, await browser.newContext());
+      await reader.getByText('For six', { exact: true }).waitFor();
+      await addCard(ann, 'To do', 'Buy paint');
+      await reader.getByText('Buy paint').waitFor();
+      assert.equal(await reader.locator('main :is(button, input, [draggable])').count(), 0);
+      assert.equal(await reader.getByRole('button', { name: 'Invite' }).count(), 0);
+
+      await bob.page.getByRole('button', { name: 'Withdraw it' }).click();
+      await reader.getByText('This link has been withdrawn.').waitFor();
+      assert.equal(await reader.getByText('Buy paint').count(), 0);
+      for (const { page } of [ann, bob]) {
+        await page.getByLabel('Read-only link').waitFor({ state: 'detached' });
       }
     }));
 });

@@ -187,25 +187,4 @@ describe('a read link', () => {
       await reading.evaluate(`openReader(${options})`);
       await reading.waitForFunction(`/local network/.test(element.state.error?.message)`);
     }));
-
-  it('is offered by the task board, whose reader has no control that writes', () =>
-    withBrowser(NO_GRACE, async (browser, lab) => {
-      const { page } = await browser.openTab(
-        // The first page links to this fragment.
-        `/demo/tasks/index.html?signaling=${lab.signaling.url}#new`,
-      );
-      await page.getByRole('button', { name: 'Copy a read-only link' }).click();
-      const link = await page.getByLabel('Read-only link').inputValue();
-      const { page: reader } = await browser.openTab(link, await browser.newContext());
-      await reader.getByText('No cards yet.').first().waitFor();
-
-      await page.getByLabel('New card').first().fill('Buy paint');
-      await page.keyboard.press('Enter');
-      await reader.getByText('Buy paint').waitFor();
-      assert.equal(await reader.locator('main :is(button, input, [draggable])').count(), 0);
-
-      await page.getByRole('button', { name: 'Withdraw it' }).click();
-      await reader.getByText('This link has been withdrawn.').waitFor();
-      assert.equal(await reader.getByText('Buy paint').count(), 0);
-    }));
 });
