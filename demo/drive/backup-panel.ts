@@ -29,8 +29,9 @@ export class BackupPanel extends Panel {
 
   #renderForm(): TemplateResult {
     return html`<p class="hint">
-        Other browsers keep your backup, but cannot read it. Its passphrase restores it in any
-        browser of this network.
+        <b>A backup needs three browsers online:</b> this one, and two others that keep it but
+        cannot read it. Tabs of one browser count once. A new account gets a generated passphrase,
+        which restores the backup in any browser of this network.
       </p>
       <form @submit=${this.#onSubmit}>
         <label
@@ -55,6 +56,12 @@ export class BackupPanel extends Panel {
     const account = (fields.get('account') as string).trim();
     const passphrase = fields.get('passphrase') as string;
     void this.run(async ({ files }, signal) => {
+      if (fields.has('create') && passphrase !== '') {
+        throw new Error(
+          'No account was created: its passphrase is generated, because other browsers could guess a chosen one. Empty the field to create an account, or select “Open account”',
+        );
+      }
+
       const { createBackup, openBackup } = await import('tabring/backup');
       if (fields.has('create')) {
         Object.assign(this, await createBackup(files, { account, signal }));

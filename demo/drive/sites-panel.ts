@@ -5,6 +5,7 @@ import { localSitesHost, openSites } from 'tabring/sites';
 // oxlint-disable-next-line import/no-unassigned-import -- It defines <ring-site>.
 import 'tabring/sites/elements';
 import { countFiles, Panel } from './panel.ts';
+import { claimName, releaseName } from './site-names.ts';
 
 const HOST = (import.meta.env['VITE_SITES_HOST'] as string | undefined) ?? localSitesHost();
 /** Changes with each publication, so that all tabs list the sites again. */
@@ -17,19 +18,21 @@ export class SitesPanel extends Panel {
 
   publish(path: string): void {
     this.scrollIntoView({ block: 'nearest' });
-    const name = this.nameOf(path);
+    const folderName = this.nameOf(path);
     void this.run(async (drive, signal) => {
       if ((await drive.stat(`${path}/index.html`))?.kind !== 'file') {
-        throw new Error(`“${name}” needs a file index.html to be a site`);
+        throw new Error(`“${folderName}” needs a file index.html to be a site`);
       }
       this.said = 'Publishing…';
+      const name = await claimName(drive, path, folderName, signal);
       const { fileCount } = await openSites(drive.files).publish(name, filesIn(drive, path), {
         signal,
       });
       this.shown = name;
       await this.#announce(drive);
       this.querySelector('ring-site')?.reload();
-      return `Published ${countFiles(fileCount)} as “${name}”.`;
+      const taken = name === folderName ? '' : ` “${folderName}” is the site of another folder.`;
+      return `Published ${countFiles(fileCount)} as “${name}”.${taken}`;
     });
   }
 
@@ -56,6 +59,7 @@ export class SitesPanel extends Panel {
     const remove = (): Promise<void> =>
       this.run(async () => {
         await openSites(drive.files).remove(shown);
+        await releaseName(drive, shown);
         await this.#announce(drive);
         return `“${shown}” is no longer published.`;
       });

@@ -1,25 +1,25 @@
 import type { JoinOptions } from 'tabring';
 import { version } from './new-version.ts';
+import { networkInRoom } from './room.ts';
+import { noteObstacle } from './waiting.ts';
 
 export type PageOptions = Pick<
   JoinOptions,
-  'network' | 'signaling' | 'store' | 'localLinks' | 'version' | 'onMerge'
+  'network' | 'signaling' | 'store' | 'localLinks' | 'version' | 'onObstacle'
 >;
 
-/** The options for `join` from the page's URL: `?network=…&signaling=…&store=memory&links=always`. */
+/** The options for `join` from the page's URL: `?room=…&network=…&signaling=…&store=memory&links=always`. */
 export function pageOptions(defaultNetwork: string): PageOptions {
   const query = new URLSearchParams(location.search);
   const links = query.get('links');
   return {
-    network: query.get('network') || defaultNetwork,
+    network: query.get('network') || networkInRoom(defaultNetwork),
     signaling: signalingUrl(query.get('signaling')),
     store: query.get('store') === 'memory' ? 'memory' : 'indexeddb',
     // By default the library links tabs of one browser without WebRTC. The demo is meant to show WebRTC.
     localLinks: links === 'always' || links === 'never' ? links : 'fallback',
     version,
-    // Two networks merge if the server has lost its marks, or was added later. A page's keys are its own bookkeeping,
-    // and fit only together: a visitor's choice for one account would change the bank's total.
-    onMerge: ({ mine, theirs = mine }) => theirs,
+    onObstacle: noteObstacle,
   };
 }
 

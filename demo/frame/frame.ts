@@ -1,18 +1,19 @@
 import type { JoinOptions, Tabring } from 'tabring';
 import { peerColour, peerName, RingStatusElement, TabRing } from 'tabring/elements';
 import { pageOptions, type PageOptions } from './address.ts';
-import { offerFreshStart } from './afresh.ts';
 import { find } from './find.ts';
 import { openInvitation } from './invitation.ts';
 import { followVersions } from './new-version.ts';
+import { followWaiting, showRoom } from './waiting.ts';
 
-/** Connects the buttons of the header, and names the network in the footer. */
+/** Connects the buttons of the header, names the room there, and the network in the footer. */
 export function startFrame({ network, signaling }: PageOptions): void {
   find('#network', HTMLElement).textContent = network;
   for (const link of document.querySelectorAll<HTMLAnchorElement>('.open-tab')) {
     link.href = location.href;
   }
   find('#invite', HTMLButtonElement).addEventListener('click', () => openInvitation(signaling));
+  showRoom();
 }
 
 /** Shows the name and the status of this tab's peer in the header. */
@@ -24,7 +25,7 @@ export function showPeer(ring: Tabring): void {
   const status = find('ring-status', RingStatusElement);
   // Inside a `<tab-ring>` the element finds the ring by itself.
   if (status.closest('tab-ring') === null) status.ring = ring;
-  if (!ring.mayContinue) offerFreshStart(ring);
+  followWaiting(ring);
   followVersions(ring);
 }
 
@@ -41,11 +42,10 @@ function showName(ring: Tabring): void {
 /**
  * Starts the frame, and joins with the page's `<tab-ring>`. Its events fire after this function has returned. Pages that
  * show how the ring works ask for spread placement: by default one tab would hold all replicas of its browser.
- * A page that shows how changes merge passes `mayContinue: true`.
  */
 export function joinPage(
   defaultNetwork: string,
-  more: Pick<JoinOptions, 'placement' | 'replicationDegree' | 'mayContinue' | 'onMerge'> = {},
+  more: Pick<JoinOptions, 'placement' | 'replicationDegree'> = {},
 ): TabRing {
   const options = pageOptions(defaultNetwork);
   const element = find('tab-ring', TabRing);

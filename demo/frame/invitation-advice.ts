@@ -7,7 +7,7 @@ export interface Advice {
 }
 
 /** The parameters that another device needs to join the same ring; the others concern only this tab. */
-const SHARED_PARAMETERS = new Set(['network', 'signaling']);
+const SHARED_PARAMETERS = new Set(['room', 'network', 'signaling']);
 
 /** The link with which another device joins the ring of the page at `href`. */
 export function invitationLink(href: string): string {

@@ -2,12 +2,13 @@ import { find } from './find.ts';
 
 const navigation = find('header nav', HTMLElement);
 
-// Each page has a network of its own, but all of them use the same signaling server.
-const signaling = new URLSearchParams(location.search).get('signaling');
-if (signaling !== null) {
-  for (const link of document.querySelectorAll<HTMLAnchorElement>('header nav a, .directory a')) {
-    link.search = new URLSearchParams({ signaling }).toString();
-  }
+// Each page has a network of its own, but all of them use the same room and signaling server.
+const carried = [...new URLSearchParams(location.search)].filter(
+  ([name]) => name === 'room' || name === 'signaling',
+);
+const links = 'header nav [role=group] a, .directory a, #second-setup a';
+for (const link of document.querySelectorAll<HTMLAnchorElement>(links)) {
+  link.search = new URLSearchParams(carried).toString();
 }
 
 // On a narrow screen the navigation scrolls sideways.

@@ -9,6 +9,16 @@ import { find } from './find.ts';
 const WAIT_MS = 500;
 
 let isEnding = false;
+let isOver = false;
+
+// A killed tab neither asks whether it may leave, nor says goodbye. These listeners are added before the library's,
+// because Chromium calls those of a window in that order, capturing or not.
+for (const type of ['beforeunload', 'pagehide']) {
+  const silence = (event: Event): void => {
+    if (isOver) event.stopImmediatePropagation();
+  };
+  addEventListener(type, silence, { capture: true });
+}
 
 /**
  * Simulates a crash: lets `messageCount` more WebRTC messages through, then drops everything, including the goodbye
@@ -19,14 +29,16 @@ export function endSuddenly(messageCount = 0): void {
   isEnding = true;
   const { send } = RTCDataChannel.prototype;
   let leftCount = messageCount;
-  let isOver = false;
   const end = (): void => {
     if (isOver) return;
     isOver = true;
     leftCount = 0;
     BroadcastChannel.prototype.postMessage = () => undefined;
-    // Capturing listeners run first, so the library's listener is never called.
-    addEventListener('pagehide', event => event.stopImmediatePropagation(), { capture: true });
+
+    // The page must not look alive while the next one loads, or if the visitor stops that.
+    removeLiveControls();
+    location.replace('#ended');
+
     const address = new URL(location.href);
     address.searchParams.set('ended', '');
     address.hash = 'ended';
@@ -57,11 +69,15 @@ export function showEndIfKilled(): boolean {
   }
 
   // The notice leaves the `<tab-ring>`, which would show that it has no network.
+  removeLiveControls();
   const peer = find('tab-ring', TabRing);
   const page = document.createElement('div');
   page.className = 'page';
   page.append(...peer.childNodes);
-  for (const live of page.querySelectorAll('ring-status, #invite')) live.remove();
   peer.replaceWith(page);
   return true;
+}
+
+function removeLiveControls(): void {
+  for (const live of document.querySelectorAll('ring-status, #invite')) live.remove();
 }

@@ -7,7 +7,8 @@ const ICON = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32">${MARK
 const HEAD = `<meta name="viewport" content="width=device-width, initial-scale=1" />
     <meta name="color-scheme" content="light dark" />
     <link rel="icon" href="data:image/svg+xml,${encodeURIComponent(ICON)}" />
-    <script type="module" src="/demo/frame/navigation.ts"></script>`;
+    <script type="module" src="/demo/frame/navigation.ts"></script>
+    <script type="module" src="/demo/frame/double-click.ts"></script>`;
 
 const LIVE_CONTROLS = `<span id="own-name"></span>
   <ring-status></ring-status>

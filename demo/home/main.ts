@@ -1,9 +1,10 @@
-import type { KeyMerge, Tabring, Value } from 'tabring';
+import type { Tabring } from 'tabring';
 import { explainError, peerName, RingStore } from 'tabring/elements';
 import { pageOptions } from '../frame/address.ts';
 import { find } from '../frame/find.ts';
 import { joinPage } from '../frame/frame.ts';
 import { ownCommits } from '../frame/own-commits.ts';
+import { onWaitingChange, whyWaiting } from '../frame/waiting.ts';
 import { Picture } from '../tour/picture.ts';
 import { Tour } from '../tour/tour.ts';
 import { beginningWith } from './commit-feed.ts';
@@ -15,12 +16,7 @@ import { answerSummaries, showTogether } from './together.ts';
 const LIST_KEY = 'demo/keys';
 const FIRST_KEY = 'greeting';
 /** The tour draws the replicas of a key on four peers. */
-const OPTIONS = {
-  placement: 'spread',
-  replicationDegree: 4,
-  mayContinue: true,
-  onMerge: mergeLists,
-} as const;
+const OPTIONS = { placement: 'spread', replicationDegree: 4 } as const;
 
 const element = joinPage('demo', OPTIONS);
 const picture = new Picture('ring');
@@ -37,6 +33,10 @@ find('#signaling', HTMLElement).textContent = element.signaling
   : 'no signaling server, so only tabs of this browser can join';
 
 offerSnapshots(() => element.ring);
+
+onWaitingChange(() => {
+  find('#summary', HTMLElement).hidden = whyWaiting() !== null && !element.ring;
+});
 
 new Tour(element, {
   join: { ...pageOptions('demo'), ...OPTIONS },
@@ -66,11 +66,6 @@ store.addEventListener('keyschange', ({ keys }) => {
       `The list of keys was not shared with the other tabs. ${explainError(error).advice}`;
   });
 });
-
-/** Joins the lists of two networks. The visitor decides the conflicts of all other keys. */
-function mergeLists({ key, mine, theirs }: KeyMerge): Value | undefined {
-  return key === LIST_KEY ? [...new Set([theirs ?? [], mine ?? []].flat())] : undefined;
-}
 
 function followKeys(ring: Tabring): void {
   ring.observe(

@@ -1,5 +1,6 @@
 import type { Tabring } from 'tabring';
 import { find } from '../frame/find.ts';
+import { whyWaiting } from '../frame/waiting.ts';
 
 /** The browser must have begun the download by then. */
 const DOWNLOAD_MS = 60_000;
@@ -40,6 +41,7 @@ async function run(verb: string, job: () => Promise<(string | Node)[]>): Promise
 }
 
 async function save(ring: Tabring | null | undefined): Promise<string[]> {
+  if (whyWaiting()) throw new Error('this page waits for its data');
   if (!ring) throw new Error('this tab is not on the ring yet');
   const { backUp } = await import('tabring/snapshots');
   const stream = backUp(ring);

@@ -2,12 +2,15 @@ import type { CommitTrace, Tabring } from 'tabring';
 import { collection } from 'tabring/collections';
 import { peerName } from 'tabring/elements';
 import { find } from '../frame/find.ts';
+import { onWaitingChange, whyWaiting } from '../frame/waiting.ts';
 import { counted, inWords } from '../frame/words.ts';
 import type { AddedPeer } from '../tour/added-peer.ts';
 import type { Written } from '../tour/tour.ts';
 import { BoxOffice } from './box-office.ts';
 import { SEAT_COUNT, SeatMap } from './seat-map.ts';
 import { StatusLine } from './status-line.ts';
+
+const isWaiting = (): boolean => whyWaiting() !== null;
 
 /** The seats of the first page: shows them, books them, and starts races. */
 export class Theatre {
@@ -17,14 +20,16 @@ export class Theatre {
   #office: BoxOffice | undefined;
   /** Whether the seats shown are this browser's copy, which no majority has confirmed yet. */
   #isLocal = false;
-  /** Whether the data needs peers that are missing. */
-  #isWaiting = false;
   #stopObserving: (() => void) | undefined;
 
   /** `onCommit` gets the commit of each booking of this tab, and that of the winner of each race that it starts. */
   constructor(onCommit: (commit: CommitTrace) => void) {
     this.#onCommit = onCommit;
     find('#free-seats', HTMLButtonElement).addEventListener('click', () => void this.#freeAll());
+    onWaitingChange(() => {
+      this.#refuseWhileWaiting('Seats cannot be booked now.');
+      this.#update();
+    });
   }
 
   /** Shows the seats of this ring, in place of those of an earlier one. */
@@ -36,11 +41,11 @@ export class Theatre {
       (seats, { isLocal }) => {
         this.#map.show(seats);
         this.#isLocal = isLocal;
-        this.#update(ring);
+        this.#update();
       },
       { localFirst: true },
     );
-    ring.on('ringchange', () => this.#update(ring));
+    ring.on('ringchange', () => this.#update());
   }
 
   /** Lets a peer of this tab take part in races. */
@@ -76,16 +81,22 @@ export class Theatre {
     return this.#office;
   }
 
-  #update(ring: Tabring): void {
-    this.#isWaiting = ring.missing !== null;
+  #update(): void {
     // Every visit begins with the last known seats. That is worth a word only while the page waits for others.
-    find('#seats-outdated', HTMLElement).hidden = !this.#isLocal || !this.#isWaiting;
+    find('#seats-outdated', HTMLElement).hidden = !this.#isLocal || !isWaiting();
     this.#status.check();
   }
 
+  /** A press is not kept for later: the seats may be quite different when the data is back. */
+  #refuseWhileWaiting(refusal: string): boolean {
+    const why = whyWaiting();
+    if (why !== null) this.#status.say(`${refusal} ${why}`, isWaiting);
+    return why !== null;
+  }
+
   async #book(seat: number): Promise<void> {
-    const waits = this.#isWaiting ? ' This needs the peers that are missing.' : '';
-    this.#status.say(`Booking seat ${seat}…${waits}`);
+    if (this.#refuseWhileWaiting(`Seat ${seat} was not booked.`)) return;
+    this.#status.say(`Booking seat ${seat}…`);
 
     try {
       const booking = await this.#opened.book(seat);
@@ -105,6 +116,8 @@ export class Theatre {
   }
 
   async #freeAll(): Promise<void> {
+    if (this.#refuseWhileWaiting('No seat was freed.')) return;
+
     try {
       await this.#opened.seats.where({}).delete();
       this.#status.say('All seats are free.', () => this.#map.freeSeats.length === SEAT_COUNT);
@@ -115,6 +128,6 @@ export class Theatre {
 
   /** An error that came while the page waited for others ends with that wait. */
   readonly #sayError = (error: unknown): void => {
-    this.#status.say(inWords(error), () => this.#isWaiting);
+    this.#status.say(inWords(error), isWaiting);
   };
 }

@@ -3,8 +3,8 @@ import type { Client } from 'tabring/client';
 import { explainError, RingStatusElement } from 'tabring/elements';
 import type { Gateway } from 'tabring/gateway';
 import type { PageOptions } from '../frame/address.ts';
-import { offerFreshStart } from '../frame/afresh.ts';
 import { find } from '../frame/find.ts';
+import { followWaiting } from '../frame/waiting.ts';
 import { firstClub } from './first-club.ts';
 import { serveRooms } from './rules.ts';
 
@@ -43,12 +43,15 @@ export async function startHost(options: PageOptions, device?: string): Promise<
   // Without a secret, a guest could join the ring as a peer, whom no rule binds.
   const ring = await Tabring.join({
     ...options,
-    onObstacle: showObstacle,
+    onObstacle(obstacle): void {
+      showObstacle(obstacle);
+      if (!device) options.onObstacle?.(obstacle);
+    },
     secret: await kept(`rooms secret ${options.network}`),
   });
   find('ring-status', RingStatusElement).ring = ring;
   // A guest's link names one network.
-  if (!device) offerFreshStart(ring);
+  if (!device) followWaiting(ring);
   // oxlint-disable-next-line no-console -- The gateway goes on after these errors, such as a lost signaling server.
   const onError = console.warn;
   // Two tabs that open together must not both found a club, or make this browser's device an admin.

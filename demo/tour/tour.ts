@@ -7,6 +7,7 @@ import {
 } from 'tabring';
 import type { TabRing } from 'tabring/elements';
 import { find } from '../frame/find.ts';
+import { onWaitingChange, whyWaiting } from '../frame/waiting.ts';
 import { counted, inWords } from '../frame/words.ts';
 import { addPeer, type AddedPeer } from './added-peer.ts';
 import { describeCommit, hasAllCells, namesOf, Narrator } from './narrator.ts';
@@ -19,6 +20,13 @@ const SPREAD_TIMEOUT_MS = 60_000;
 
 const STEPS = ['add', 'write', 'crash'] as const;
 type Step = (typeof STEPS)[number];
+
+/** What a button answers while the page waits for its data. */
+const REFUSALS: Readonly<Record<Step, string>> = {
+  add: 'No peer was added.',
+  write: 'Nothing was changed.',
+  crash: 'No peer was crashed.',
+};
 
 /** The outcome of the second button. */
 export interface Written {
@@ -48,6 +56,8 @@ export class Tour {
   #runningStep: Step | undefined;
   /** Peers in memory would take a majority of the replicas with them when this tab closes. */
   #hasDisk = false;
+  /** The last answer of a button to a press while the page waited. */
+  #refusal: string | undefined;
 
   constructor(element: TabRing, options: TourOptions) {
     this.#element = element;
@@ -56,6 +66,10 @@ export class Tour {
 
   start(): void {
     for (const step of STEPS) buttonOf(step).addEventListener('click', () => void this.#run(step));
+    onWaitingChange(() => {
+      if (find('#narration', HTMLElement).textContent === this.#refusal) say('');
+      this.#updateButtons();
+    });
     this.#element.addEventListener('ringerror', () => this.#updateButtons());
     this.#element.addEventListener('ringready', ({ ring }) => {
       this.#hasDisk = ring.snapshot().store.kind === 'indexeddb';
@@ -76,7 +90,7 @@ export class Tour {
   }
 
   #isAvailable(step: Step): boolean {
-    if (!this.#element.ring || this.#runningStep) return false;
+    if (!this.#element.ring || this.#runningStep || whyWaiting()) return false;
     if (step === 'add') return this.#hasDisk && this.#added.length < ADDED_COUNT;
     return step === 'write' || this.#added.length > 0;
   }
@@ -89,6 +103,12 @@ export class Tour {
   }
 
   async #run(step: Step): Promise<void> {
+    const why = whyWaiting();
+    if (why !== null) {
+      this.#refusal = `${REFUSALS[step]} ${why}`;
+      return say(this.#refusal);
+    }
+
     const { ring } = this.#element;
     if (!ring || !this.#isAvailable(step)) return;
     const { picture, key } = this.#options;

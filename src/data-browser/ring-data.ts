@@ -189,8 +189,14 @@ export class RingData extends BaseElement {
       ${renderRows(`Rows of ${page.name}`, page.rows, this.editable ? edit : undefined)}
       ${this.editable && edited ? keyed(edited, this.#renderEditor(ring, page, edited)) : nothing}
       <div class="buttons">
-        <button ?disabled=${afters.length === 0} @click=${go(afters.slice(0, -1))}>Previous</button>
-        <button ?disabled=${page.next === undefined} @click=${go([...afters, page.next ?? ''])}>
+        <button data-repeats ?disabled=${afters.length === 0} @click=${go(afters.slice(0, -1))}>
+          Previous
+        </button>
+        <button
+          data-repeats
+          ?disabled=${page.next === undefined}
+          @click=${go([...afters, page.next ?? ''])}
+        >
           Next
         </button>
         <button @click=${go(afters)}>Refresh</button>

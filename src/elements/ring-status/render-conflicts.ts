@@ -44,9 +44,7 @@ export function renderConflicts(view: ConflictsView): TemplateResult | typeof no
     type="button"
     part="keep-all"
     aria-disabled=${ids.every(id => view.resolving.has(id))}
-    @click=${(event: MouseEvent) => {
-      if (isFirstClick(event)) view.onResolve(ids, 'kept');
-    }}
+    @click=${() => view.onResolve(ids, 'kept')}
   >
     ${words.text('conflicts.keepAll')}
   </button>`;
@@ -75,9 +73,7 @@ function renderConflict(conflict: Conflict, view: ConflictsView): TemplateResult
         part=${use === 'kept' ? 'keep' : 'use-other'}
         aria-describedby="name-${id} ${use}-${id}"
         aria-disabled=${view.resolving.has(id)}
-        @click=${(event: MouseEvent) => {
-          if (isFirstClick(event)) view.onResolve([id], use);
-        }}
+        @click=${() => view.onResolve([id], use)}
       >
         ${action}
       </button>
@@ -110,11 +106,6 @@ function renderNote(conflict: Conflict, words: Words): TemplateResult | typeof n
   return html`<p>
     ${words.text(code === 'not-found' ? 'conflicts.orphan' : 'conflicts.invalid')}
   </p>`;
-}
-
-/** The next conflict moves under the pointer, so the second half of a double click would resolve it unread. */
-function isFirstClick({ detail }: MouseEvent): boolean {
-  return detail <= 1;
 }
 
 /** What the value was before the two changes. */

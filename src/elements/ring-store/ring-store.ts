@@ -137,6 +137,7 @@ export class RingStore extends BaseElement {
     const outcome = this.#outcome;
     if (outcome.type === 'nothing') {
       if (this.ring) return '';
+      if (this.#source.isWaitingForData) return 'Waiting for a browser that has the data…';
       return this.#source.joinState === 'joining' ? 'Waiting for the ring…' : 'Not on a ring.';
     }
     if (outcome.type !== 'failed') return html`<bdi class="said">${outcome.text}</bdi>`;

@@ -221,6 +221,7 @@ export class RingTransaction extends BaseElement {
       <button
         type="button"
         aria-label="Previous transaction"
+        data-repeats
         ?disabled=${number <= first}
         @click=${() => this.#go(-1)}
       >
@@ -230,6 +231,7 @@ export class RingTransaction extends BaseElement {
       <button
         type="button"
         aria-label="Next transaction"
+        data-repeats
         ?disabled=${number === last}
         @click=${() => this.#go(1)}
       >

@@ -5,12 +5,14 @@ import {
   type CSSResultGroup,
   type CSSResultOrNative,
 } from 'lit';
+import { ignoreRepeatedClicks } from './double-click.ts';
 import { followText } from './follow-text.ts';
 import { windowOf } from './window-of.ts';
 
 /**
  * The base class of the library's elements. It adapts them to the page that contains them: their colours follow its
  * text, their styles work in the document of a frame or popup, and they read the markup of a server that renders JSX.
+ * A double click on one of their buttons acts once.
  */
 export abstract class BaseElement extends LitElement {
   /** The document whose style sheets the shadow root has. */
@@ -46,6 +48,12 @@ export abstract class BaseElement extends LitElement {
   }
 
   protected override createRenderRoot(): HTMLElement | DocumentFragment {
+    const root = this.#createRoot();
+    ignoreRepeatedClicks(root);
+    return root;
+  }
+
+  #createRoot(): HTMLElement | DocumentFragment {
     if (this.ownerDocument !== document && supportsAdoptingStyleSheets) {
       return this.shadowRoot ?? this.attachShadow(this.#class.shadowRootOptions);
     }

@@ -148,8 +148,12 @@ describe('the bank', () => {
       const tabs: Tab[] = [];
       for (let i = 0; i < 4; i++) tabs.push(await openBank(browser, network));
       const victim = tabs.shift()!;
+      // A question would keep the tab on its page.
+      victim.page.on('dialog', dialog => void dialog.dismiss());
       await victim.page.locator('#kill').click();
+      await victim.page.waitForURL(/[?&]ended=/);
       await victim.page.getByRole('heading', { name: /killed in the middle/ }).waitFor();
+      assert.equal(await victim.page.locator('ring-status').count(), 0);
       await stopTransfers(tabs);
       for (const tab of tabs) assert.equal(await writeAll(tab), TOTAL, tab.name);
       await victim.page.getByRole('link', { name: 'Open this tab again' }).click();

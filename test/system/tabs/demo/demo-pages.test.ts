@@ -14,6 +14,15 @@ async function assertOnFirstScreen(part: Locator): Promise<void> {
   assert.ok(bottom <= LAPTOP.height, `${String(part)} ends at ${bottom} px`);
 }
 
+/** A double click whose second half comes when the page has reacted to the first, as a person's does. */
+async function doubleClick(control: Locator, reaction: () => Promise<void>): Promise<void> {
+  const { mouse } = control.page();
+  await control.click();
+  await reaction();
+  await mouse.down({ clickCount: 2 });
+  await mouse.up({ clickCount: 2 });
+}
+
 /** Brings each page into its typical states, and checks each of them. */
 const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => Promise<void>>> = {
   async 'Live ring'(page, open) {
@@ -109,11 +118,26 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
     await move.getByRole('button', { name: 'Take back' }).click();
     await page.getByRole('region', { name: 'To do' }).getByText('Water the plants').waitFor();
     await assertAccessible(page, 'with a card');
+
+    const cards = page.getByRole('region', { name: 'To do' }).locator('.card');
+    const count = await cards.count();
+    const remove = cards.first().getByRole('button', { name: 'Delete', exact: true });
+    await doubleClick(remove, () => cards.nth(count - 1).waitFor({ state: 'detached' }));
+    await page.getByText('All changes saved').first().waitFor();
+    assert.equal(await cards.count(), count - 1);
   },
 
   async Vouchers(page) {
     await page.getByRole('listitem', { name: 'Voucher 1' }).getByText('Printer paper').waitFor();
     await assertAccessible(page, 'the first visit');
+
+    const voucher = (number: number): Locator =>
+      page.getByRole('listitem', { name: `Voucher ${number}` });
+    const issue = page.getByRole('button', { name: 'New voucher' });
+    await doubleClick(issue, () => voucher(2).waitFor());
+    await page.getByLabel('Purpose').fill('Stamps');
+    await issue.click();
+    assert.match(await voucher(3).innerText(), /Stamps/);
   },
 
   async Simulation(page) {
@@ -194,12 +218,12 @@ describe('every page of the demo', () => {
 });
 
 describe('the invitation of another device', () => {
-  it('keeps the network, the signaling server and the view, and drops the settings of this tab', () => {
+  it('keeps the room, the network, the signaling server and the view, and drops the settings of this tab', () => {
     const href =
-      'https://a.example/demo/wiki/?store=memory&network=n&signaling=%2Fs&links=always#title=T';
+      'https://a.example/demo/wiki/?store=memory&room=r&network=n&signaling=%2Fs&links=always#title=T';
     assert.equal(
       invitationLink(href),
-      'https://a.example/demo/wiki/?network=n&signaling=%2Fs#title=T',
+      'https://a.example/demo/wiki/?room=r&network=n&signaling=%2Fs#title=T',
     );
   });
 

@@ -156,6 +156,29 @@ describe('the demo', () => {
     assert.ok(await untilTrue(shows, Boolean, 20_000));
   });
 
+  it('publishes another folder of the same name beside that site', async () => {
+    await bob.locator('ring-drive').evaluate(async ({ drive }: RingDrive) => {
+      await drive!.write('Bob/Site/index.html', 'of Bob');
+    });
+    await button(bob, 'Bob').click();
+    await button(bob, 'Actions for Site').waitFor();
+    await button(bob, 'Ring.png').waitFor({ state: 'detached' });
+    await button(bob, 'Actions for Site').click();
+    await button(dialogOf(bob), 'Publish').click();
+    await bob.getByText('Published 1 file as “Site 2”.').waitFor();
+    await button(bob, 'Drive').click();
+
+    // The first folder still updates its own site.
+    await ann.locator('ring-drive').evaluate(async ({ drive }: RingDrive) => {
+      await drive!.write('Site/more.txt', 'more');
+    });
+    await button(ann, 'Actions for Site').click();
+    await button(dialogOf(ann), 'Publish').click();
+    await ann.getByText('Published 4 files as “Site”.').waitFor();
+    const sites = await ann.locator('drive-sites option').allTextContents();
+    assert.deepEqual(sites, ['Site', 'Site 2']);
+  });
+
   it('shows thumbnails, sorts, searches, and deletes or moves a selection with one undo', async () => {
     const names = (): Promise<string[]> => bob.locator('tr[data-file] bdi').allTextContents();
     await bob
@@ -187,6 +210,11 @@ describe('the demo', () => {
     // A backup needs two other browsers, so the third one is opened first.
     const [owner, fresh] = [bob, await visitDrive()];
     await owner.getByLabel('Account', { exact: true }).fill('cat');
+    await owner.getByText('A backup needs three browsers').waitFor();
+    await owner.getByLabel('Passphrase').fill('my own words');
+    await button(owner, 'Create account').click();
+    await owner.getByText('No account was created').waitFor();
+    await owner.getByLabel('Passphrase').clear();
     await button(owner, 'Create account').click();
     const passphrase = await owner.locator('#passphrase').innerText();
     await button(owner, 'Actions for Trip').click();

@@ -38,7 +38,10 @@ describe('the demos of objects', () => {
     await button(card(manager, 'Payment', 1), 'Pay').click();
     await paid(employee).getByText('€42.00').waitFor();
 
+    // A question would keep the tab on its page.
+    manager.page.on('dialog', dialog => void dialog.dismiss());
     await button(manager.page, 'Kill this tab mid-payment').click();
+    await manager.page.waitForURL(/[?&]ended=/);
     await manager.page.getByRole('heading', { name: /killed in the middle/ }).waitFor();
     for (const desk of ['Manager', 'Payment']) {
       await employee.page
