@@ -41,14 +41,16 @@ export function followWaiting(ring: Tabring): void {
 }
 
 function reasonOf(ring: Tabring): string | null {
-  if (ring.status === 'left') return null;
+  const { status, missing } = ring;
+  // Most changes of a working ring end here, without the cost of a snapshot.
+  const isWorking = missing === null && (status === 'joined' || status === 'alone');
+  if (isWorking || status === 'left') return null;
 
   const { vault, dataAway } = ring.snapshot();
   // The data of a vault is on the server, and `<ring-status>` explains its waits.
   if (vault) return null;
   if (dataAway) return AWAY;
 
-  const { missing } = ring;
   if (missing === null) return null;
   return missing.peers.length > 0 ? AWAY : DAMAGED;
 }
