@@ -131,10 +131,10 @@ describe('a new browser that comes while the first is away', () => {
       await phone.close();
 
       const { page: back } = await browser.openTab(`/${query}`, ann);
+      await seat(back, '8, free').waitFor();
       await seat(waiting, booked).click();
       await waiting.getByText('Refused: seat 7 is taken.').waitFor();
       assert.equal(await waiting.getByText(WAITS).filter({ visible: true }).count(), 0);
-      await seat(back, booked).waitFor();
-      await seat(back, '8, free').waitFor();
+      assert.equal(await seat(back, booked).count(), 1);
     }));
 });
