@@ -67,10 +67,10 @@ function Lists({ data }: { data: Data }) {
           placeholder="Search"
           onChange={event => setText(event.target.value)}
         />
-        <button disabled={!canUndo} onClick={() => run(undo.undo())}>
+        <button data-repeats disabled={!canUndo} onClick={() => run(undo.undo())}>
           Undo
         </button>
-        <button disabled={!canRedo} onClick={() => run(undo.redo())}>
+        <button data-repeats disabled={!canRedo} onClick={() => run(undo.redo())}>
           Redo
         </button>
       </div>
