@@ -22,6 +22,8 @@ import { bulkOptions, readOptions, type StoreCallOptions } from './support/store
 
 /** What a query needs of its collection. */
 export interface QueryPorts extends ObservedRows {
+  /** See `guardRead`. */
+  readonly guard: <T>(read: () => Promise<T>) => Promise<T>;
   deleteRows(query: QueryOptions, options: StoreCallOptions): Promise<number>;
 }
 
@@ -120,8 +122,8 @@ export class Query<Row> extends Handle {
     reportIfInside(this.#ports.context, options);
     if (options.optimistic) return (await this.#find({ size: Infinity }, options)).rows.length;
     const call = { ...options, ...readOptions(options) };
-    const count = await this.#ports.use((rows, isInside) =>
-      rows.count(this.#options, forReader(call, isInside)),
+    const count = await this.#ports.guard(() =>
+      this.#ports.use((rows, isInside) => rows.count(this.#options, forReader(call, isInside))),
     );
     return unlessOutdated(this.#ports.context, this.#options, count);
   }
@@ -160,7 +162,7 @@ export class Query<Row> extends Handle {
 
   /** With `optimistic`, it draws the writes that are under way on the rows. */
   async #find(window: RowWindow, options: ReadOptions): Promise<RowPage> {
-    const { context, use } = this.#ports;
+    const { context, use, guard } = this.#ports;
     const call = { ...options, ...readOptions(options) };
     const read = async (): Promise<RowPage> =>
       unlessOutdated(
@@ -168,10 +170,10 @@ export class Query<Row> extends Handle {
         this.#options,
         await use((rows, isInside) => rows.read(this.#options, window, forReader(call, isInside))),
       );
-    if (!options.optimistic) return read();
+    if (!options.optimistic) return guard(read);
     const view = new PendingView(context, rowOrderOf(context, this.#options), window);
     try {
-      return view.draw(await read());
+      return view.draw(await guard(read));
     } finally {
       view.close();
     }

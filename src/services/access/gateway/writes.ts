@@ -19,7 +19,6 @@ import {
   recordChanges,
   RESULT_LIMIT,
   untrustedStep,
-  withFilter,
   withIds,
   type ActionWork,
   type RowChange,
@@ -29,6 +28,7 @@ import { unpack } from '../protocol/arguments.ts';
 import type { CallOf, Decision, WireAction } from '../protocol/frames.ts';
 import { guardAttachments } from './attachments/on-demand.ts';
 import { checkedWork } from './checked-work.ts';
+import { runConfined } from './confined-runs.ts';
 import { isPerson, type User } from '../protocol/levels.ts';
 import { DeviceReceipts, forClient } from './device-receipts.ts';
 import {
@@ -228,7 +228,7 @@ export class BatchWriter {
     user: User,
     check: (served: ServedAction) => Promise<void>,
   ): Promise<Value | undefined> {
-    const { rules } = this.#services;
+    const { ring, rules } = this.#services;
     const served = rules.action(action.group, action.name, action.version);
     const { group, call, accepts, returns, reads, run } = served;
     if (!mayPass(call, user, group) || user.id === null) throw denied();
@@ -246,7 +246,7 @@ export class BatchWriter {
       const start = () =>
         run(withIds(own, saved(action), this.#caller.device), result.value, context);
       const value = await (group !== undefined && reads !== 'all'
-        ? withFilter(own, rules.ownGroups(user), start)
+        ? runConfined(ring, own, rules.ownGroups(user), start)
         : start());
       // Here, because `guarded` may then give a creation id to a row that the action has only read.
       await check(served);

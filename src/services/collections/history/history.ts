@@ -18,6 +18,7 @@ import { remoteOf } from '../local/remote.ts';
 import { checks, CollectionError, invalid } from '../model/errors.ts';
 import { contexts, type RowContext } from '../support/backend.ts';
 import { environmentOf } from '../support/environment.ts';
+import { guardRead } from '../support/read-guards.ts';
 import { historians } from '../support/row-changes.ts';
 import { leftSignal, pagesOf, type StoreTransaction } from '../support/store.ts';
 import { readDropped } from './dropped.ts';
@@ -100,7 +101,11 @@ export class History<Change extends HistoryChange = HistoryChange> extends Resou
    * Reads the newest entries, or those after a cursor. It needs the network: the history has no offline copy. The first page
    * waits for this browser's pending edits.
    */
-  async page(options: HistoryPageOptions = {}): Promise<HistoryPage<Change>> {
+  page(options: HistoryPageOptions = {}): Promise<HistoryPage<Change>> {
+    return guardRead({ store: this.#ring }, () => this.#readPage(options));
+  }
+
+  async #readPage(options: HistoryPageOptions): Promise<HistoryPage<Change>> {
     const call = this.#checkCall(options);
     const { row, size } = checkSelection(options);
     const { after } = options;

@@ -3,6 +3,7 @@ import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { trackWrite } from '../../../kit/writes.ts';
 import type { Collection } from '../collection.ts';
 import { contexts, environmentOfCollection } from '../support/backend.ts';
+import { guardRead } from '../support/read-guards.ts';
 import type { ExportFileOptions, FileContent, ImportFileOptions } from './options.ts';
 
 /**
@@ -41,6 +42,10 @@ export async function exportFile<Row, Input>(
 ): Promise<Blob> {
   const environment = environmentOfCollection(source);
   const own = Array.isArray(source) ? [...source] : source;
-  const { exportRows } = await environment.external(imported(import('./export-file.ts')));
-  return exportRows(own, options);
+  const read = async (): Promise<Blob> => {
+    const { exportRows } = await environment.external(imported(import('./export-file.ts')));
+    return exportRows(own, options);
+  };
+  const context = contexts.get(source);
+  return context ? guardRead(context, read) : read();
 }

@@ -22,7 +22,9 @@ export function ringQuery(context: OperationContext, query: QueryOptions): Query
   const deleteRows = (): never => {
     throw invalid('this query only reads');
   };
-  return new Query({ context, isOffline: false, use: context.use, deleteRows }, query);
+  // The gateway applies its rules to these rows, and no action gets them.
+  const guard = <T>(read: () => Promise<T>): Promise<T> => read();
+  return new Query({ context, isOffline: false, use: context.use, guard, deleteRows }, query);
 }
 
 /** A write as a client sends it. */

@@ -2,6 +2,7 @@ import type { Value } from '../../../index.ts';
 import { imported } from '../../../kit/errors.ts';
 import { invalid } from '../model/errors.ts';
 import { contexts, environmentOfCollection } from '../support/backend.ts';
+import { guardRead } from '../support/read-guards.ts';
 
 /**
  * Runs a `SELECT` over the copies of its collections in this tab, and resolves to the rows that SQLite would return.
@@ -30,6 +31,14 @@ export async function sql<Row extends object = Record<string, Value>>(
   // The caller may change its arrays while the engine loads.
   const copies = values.map(value => (Array.isArray(value) ? [...(value as unknown[])] : value));
   const table = values.find(value => contexts.has(value as object));
-  const { runQuery } = await environmentOfCollection(table).external(imported(import('./run.ts')));
-  return (await runQuery(strings, copies)) as Row[];
+  const run = async (): Promise<unknown> => {
+    const { runQuery } = await environmentOfCollection(table).external(
+      imported(import('./run.ts')),
+    );
+    return await runQuery(strings, copies);
+  };
+  const guarded = values
+    .flatMap(value => contexts.get(value as object) ?? [])
+    .reduce((read, context) => () => guardRead(context, read), run);
+  return (await guarded()) as Row[];
 }

@@ -1,13 +1,19 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
-import { allow, type ActionRules } from '../../../../src/services/access/gateway/index.ts';
+import type { Tabring, Transaction } from '../../../../src/index.ts';
+import { Deferred, sleep } from '../../../../src/kit/waiting.ts';
+import { allow, Refusal, type ActionRules } from '../../../../src/services/access/gateway/index.ts';
 import {
   actions,
   collection,
+  exportFile,
+  sql,
+  type Collection,
   type PartitionStore,
 } from '../../../../src/services/collections/index.ts';
 import { codeOf } from '../../../support/errors.ts';
-import { Club, type ServeChoices } from '../club.ts';
+import { allowWarning } from '../../../support/warnings.ts';
+import { Club, type Post, type ServeChoices } from '../club.ts';
 import { join } from './teams.ts';
 
 type Bill = { id: string; home: string; who?: string; day?: number };
@@ -81,6 +87,133 @@ describe('an action with a group', () => {
         served(reads ? { reads } : {}),
       ));
   }
+});
+
+describe('an action with a group that reads without in(tx)', () => {
+  allowWarning(/is not part of the enclosing transaction/);
+
+  type Read = (bills: Collection<Bill>, ring: PartitionStore) => Promise<unknown>;
+  const READS: Record<string, Read> = {
+    get: bills => bills.get('secret'),
+    all: bills => bills.where({}).all({ outside: true }),
+    count: bills => bills.where({}).count(),
+    search: bills => bills.search('4711'),
+    localRows: bills => bills.localRows(),
+    sql: bills => sql`SELECT * FROM ${bills}`,
+    exportFile: bills => exportFile(bills, { format: 'csv' }),
+    reopened: (_, ring) => collection<Bill>(ring, 'bills').get('secret'),
+  };
+
+  /** No engine can tell which code has made a call in a timer. Firefox and Safari cannot after any `await`. */
+  const untraced = <T>({ environment }: Tabring, read: () => Promise<T>): Promise<T> =>
+    new Promise((resolve, reject) => environment.after(0, () => void read().then(resolve, reject)));
+
+  /** Ann's action runs `work` at a gateway that has a bill of another group. */
+  function story(
+    work: (tx: Transaction, id: string, bills: Collection<Bill>, ring: Tabring) => Promise<unknown>,
+    test: (
+      call: (id: string) => Promise<unknown>,
+      bills: Collection<Bill>,
+      post: Post,
+    ) => Promise<void>,
+  ): Promise<void> {
+    const openWith = (store: PartitionStore) => {
+      const bills = collection<Bill>(store, 'bills', {
+        indexes: { byHome: ['home'] },
+        search: ['who'],
+      });
+      const { peek } = actions(store, 'bills', {
+        async peek(tx, { id, home }: Args) {
+          await bills.in(tx).get(id);
+          const who = JSON.stringify(await work(tx, id, bills, store as Tabring));
+          return await bills.in(tx).put({ id, home, who });
+        },
+      });
+      return { bills, peek };
+    };
+    const rules: ServeChoices['rules'] = (_, ring) => {
+      const { bills, peek } = openWith(ring);
+      const group = 'home';
+      return [
+        allow(bills, { group, read: 'reader' }),
+        allow(peek, { group, call: 'writer', accepts, returns: true }),
+      ];
+    };
+
+    return Club.run(
+      async (club, post) => {
+        const { bills } = openWith(post.ring);
+        const [own, other] = [
+          await post.gateway.groups.create(),
+          await post.gateway.groups.create(),
+        ];
+        await bills.insert({ id: 'secret', home: other.id, who: '4711' });
+        const ann = await club.admit('reader');
+        await join(post, own.id, ann, 'writer');
+        const { peek } = openWith(ann.client);
+
+        await test(id => peek({ home: own.id, id }).committed, bills, post);
+      },
+      { rules },
+    );
+  }
+
+  for (const isTraced of [true, false]) {
+    it(`is rejected, if the stack ${isTraced ? 'shows' : 'hides'} the caller`, () =>
+      story(
+        (_, id, bills, ring) => {
+          const read = () => READS[id]!(bills, ring);
+          return isTraced ? read() : untraced(ring, read);
+        },
+        async (call, bills, { errors }) => {
+          for (const name of Object.keys(READS)) {
+            expect(await codeOf(call(name)), name).to.equal('invalid-argument');
+            expect(String(errors.splice(0)), name).to.include('use bills.in(tx)');
+          }
+          expect(await bills.where({}).count()).to.equal(1);
+        },
+      ));
+  }
+
+  it('cannot quote the rows in a refusal', () =>
+    story(
+      async (tx, id, bills, ring) => {
+        await untraced(ring, () => bills.get('other'));
+        const refusal = new Refusal((await untraced(ring, () => bills.get('secret')))!.who!);
+        if (id === 'abort') tx.abort(refusal);
+        throw refusal;
+      },
+      async (call, _, { errors }) => {
+        for (const id of ['throw', 'abort']) {
+          expect(await codeOf(call(id))).to.equal('invalid-argument');
+        }
+        expect(errors.splice(0)).to.have.length(2);
+      },
+    ));
+
+  it("leaves the page's own reads whole, and is not rejected for them if it is slow", () => {
+    const begun = new Map([100, 20_000].map(ms => [String(ms), new Deferred<void>()]));
+    const runs: string[] = [];
+    return story(
+      async (_, id, __, { environment }) => {
+        runs.push(id);
+        begun.get(id)!.reach();
+        await sleep(environment, Number(id));
+        return 'done';
+      },
+      async (call, bills) => {
+        for (const [id, { reached }] of begun) {
+          const committed = call(id);
+          await reached;
+          const runCount = runs.length;
+          expect(await bills.get('secret')).to.include({ who: '4711' });
+          expect(runs, 'the read has waited for no further run').to.have.length(runCount);
+          expect(await committed).to.include({ who: '"done"' });
+        }
+        expect(runs).to.deep.equal(['100', '20000', '20000']);
+      },
+    );
+  });
 });
 
 describe('a rule', () => {
