@@ -285,7 +285,7 @@ export class Drive extends Resource {
     return this.#untilClosed(stop);
   }
 
-  /** Moves an entry of the trash back to its folder, or to the folder `to`. If its name is taken, it gets a number. */
+  /** Moves an entry of the trash back to its folder, wherever that is now, or to the folder `to`. A removed folder is created again. If its name is taken, it gets a number. */
   async undelete(
     id: string,
     options: StoreCallOptions & { readonly to?: string } = {},
@@ -299,7 +299,9 @@ export class Drive extends Resource {
         if (row?.parent !== TRASH) {
           throw new DriveError('not-found', `the trash has no entry ${id}`);
         }
-        const folder = to === undefined ? (row.removed?.from ?? []) : parsePath(to);
+        const { folder: formerId, from = [] } = row.removed ?? {};
+        const former = async () => (formerId === undefined ? undefined : await tx.pathOf(formerId));
+        const folder = to === undefined ? ((await former()) ?? from) : parsePath(to);
         const parent = await tx.folder(folder, { create: true });
         const back: Row = placed(row, parent.id, await tx.freeName(parent.id, row.name));
         return toEntry(await tx.put(back), folder);

@@ -108,6 +108,21 @@ export class Edit {
     return (await this.folders(names, options)).at(-1) ?? ROOT_ROW;
   }
 
+  /** The names that lead to a folder now. Undefined if it is removed, or no path reaches it. */
+  async pathOf(id: string): Promise<string[] | undefined> {
+    const names: string[] = [];
+    const seen = new Set<string>();
+    for (let at = id; at !== ROOT_ROW.id;) {
+      const row = seen.has(at) ? undefined : await this.get(at);
+      if (row?.place === undefined) return undefined;
+
+      seen.add(at);
+      names.unshift(row.name);
+      at = row.parent;
+    }
+    return names;
+  }
+
   async entry(folder: readonly string[], name: string): Promise<Row> {
     const row = await this.child(await this.folder(folder), name);
     if (!row) throw pathError('not-found', [...folder, name]);

@@ -36,6 +36,8 @@ export const Row = v.object({
       at: Time,
       /** The names of the folder that the row was in. */
       from: v.array(v.string()),
+      /** The id of that folder, which may have another path by now. Stored: missing up to 0.9.0. */
+      folder: v.optional(v.string()),
       /** The start of its 30 days. It is later than `at` if that came from a single clock, which may be wrong. */
       since: v.optional(Time),
       /** The disk that has set `since` while no second clock agreed with its own. */

@@ -21,7 +21,7 @@ const SKEW_MS = 60_000;
 /** The row in the trash. Its id is its place, so that equal names do not collide there. */
 export function trashed(row: Row, from: string[], files: Files): Row {
   const start = startOf(files);
-  const removed = { at: start.since, from, ...start };
+  const removed = { at: start.since, from, folder: row.parent, ...start };
   return { ...row, parent: TRASH, place: `${TRASH}/${row.id}`, removed };
 }
 
@@ -46,8 +46,8 @@ export async function sweepTrash(tree: Tree, call: StoreCallOptions): Promise<vo
     const restart = async (tx: Edit): Promise<void> => {
       const row = await tx.get(listed.id);
       if (row?.parent !== TRASH || trustedStart(row) !== null) return;
-      const { at = 0, from = [] } = row.removed ?? {};
-      await tx.put({ ...row, removed: { at, from, ...startOf(files) } });
+      const { at = 0, from = [], folder } = row.removed ?? {};
+      await tx.put({ ...row, removed: { at, from, ...(folder && { folder }), ...startOf(files) } });
     };
     if (trustedStart(listed) === null) await edit(tree, restart, call);
   }

@@ -136,6 +136,19 @@ describe('a drive', () => {
       expect(shown).to.deep.equal(['later', 'again']);
     }));
 
+  it('puts an entry back into its folder wherever that is now, unless it was removed', () =>
+    withDrives(1, async ([team]) => {
+      for (const name of ['one', 'two']) await team.write(`a/b/${name}`, name);
+      const [one, two] = [await team.remove('a/b/one'), await team.remove('a/b/two')];
+
+      await team.move('a', 'renamed');
+      expect((await team.undelete(one.id)).path).to.equal('renamed/b/one');
+      expect((await team.list('')).map(({ name }) => name)).to.deep.equal(['renamed']);
+
+      await team.remove('renamed');
+      expect((await team.undelete(two.id)).path).to.equal('a/b/two');
+    }));
+
   it('deletes nothing from the trash if the selection is undefined or in the wrong place', () =>
     withDrives(1, async ([team]) => {
       await team.write('thesis', 'text');
