@@ -55,12 +55,27 @@ export interface UndoState {
 }
 
 interface Step {
+  /** Counts the recorded steps. */
+  readonly number: number;
   changes: readonly RowChange[];
   /**
    * If an action has made the changes, undo and redo go through the outbox too, and this is the id of the last of them.
    * Its commit may delete or overwrite other data than `changes` names.
    */
   actionId: string | null;
+}
+
+/** An undo or redo that is in the outbox. */
+interface Move {
+  readonly step: Step;
+  /** The step before it. */
+  readonly former: Step;
+  /** The id of its action. */
+  readonly id: string;
+  readonly from: Step[];
+  readonly to: Step[];
+  /** The number of steps that had been recorded. */
+  readonly stepCount: number;
 }
 
 /**
@@ -76,6 +91,7 @@ export class UndoManager extends Handle {
   readonly #listeners: Listeners;
   readonly #done: Step[] = [];
   readonly #undone: Step[] = [];
+  #stepCount = 0;
   #state: UndoState = { canUndo: false, canRedo: false };
   /** Resolves when all calls so far are over. */
   #last: Promise<unknown> = Promise.resolve();
@@ -173,8 +189,9 @@ export class UndoManager extends Handle {
   }
 
   #add(changes: readonly RowChange[], actionId: string | null = null): void {
-    const step = { changes: effective(changes), actionId };
+    const step = { number: this.#stepCount + 1, changes: effective(changes), actionId };
     if (step.changes.length === 0) return;
+    this.#stepCount = step.number;
     this.#undone.length = 0;
     this.#done.push(step);
     if (this.#done.length > this.#stepCountMax) this.#done.shift();
@@ -201,11 +218,15 @@ export class UndoManager extends Handle {
         const changes = changesOf(step.changes);
         const { actionId } = step;
         if (actionId !== null) {
-          const { id, shown } = await withEngine(this.#store, engine =>
+          const { id, shown, committed } = await withEngine(this.#store, engine =>
             engine.applyChanges(changes, actionId, options),
           );
+          const move = { step, former: { ...step }, id, from, to, stepCount: this.#stepCount };
           step.changes = changesOf(shown);
           step.actionId = id;
+          committed.catch((error: unknown) => {
+            this.#last = this.#last.then(() => this.#onRejected(move, error));
+          });
         } else await applyChanges(this.#store, changes, callOptions(options));
       } catch (error) {
         if (FINAL_CODES.has(codeOf(error))) drop();
@@ -215,6 +236,24 @@ export class UndoManager extends Handle {
       drop();
       return true;
     }, options);
+  }
+
+  /** An undo or redo that the outbox had taken was rejected. Its step is treated as if the call had been refused at once. */
+  #onRejected({ step, former, id, from, to, stepCount }: Move, error: unknown): void {
+    const code = codeOf(error);
+    const hasMovedAgain = step.actionId !== id;
+    if (hasMovedAgain || code === 'outcome-unknown') return;
+
+    if (to.includes(step)) to.splice(to.indexOf(step), 1);
+
+    // A new step clears the steps to redo.
+    const isUndo = from === this.#done;
+    if (!FINAL_CODES.has(code) && (isUndo || stepCount === this.#stepCount)) {
+      from.push(Object.assign(step, former));
+      from.sort((a, b) => (isUndo ? a.number - b.number : b.number - a.number));
+      if (from.length > this.#stepCountMax) from.shift();
+    }
+    this.#tell();
   }
 
   #tell(): void {

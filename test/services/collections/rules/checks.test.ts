@@ -4,6 +4,7 @@ import type { Transaction } from '../../../../src/index.ts';
 import { allow } from '../../../../src/services/access/gateway/index.ts';
 import { history } from '../../../../src/services/collections/history/index.ts';
 import {
+  actions,
   collection,
   importFile,
   outbox,
@@ -181,6 +182,37 @@ describe('checks', () => {
       await signups.delete('bob');
       await undo.redo();
       expect(await placesOf(rota)).to.deep.equal(['ann bar', 'cem gate']);
+    }));
+
+  it('leave the step of an action whose undo is rejected at its commit', () =>
+    Site.run(OFFLINE_PEER, async site => {
+      const page = await site.load();
+      const [rota, office] = [rotaOf(page, { offline: true }), rotaOf(site.office)];
+      const { leave } = actions(page, 'own', {
+        leave: (tx, id: string) => rota.signups.in(tx).delete(id),
+      });
+      const undo = new UndoManager(page);
+      outbox(page).listen(() => {}); // The page shows its rejected edits.
+      await fill(office);
+      await Promise.all([rota.signups.localRows(), rota.shifts.localRows()]);
+      await outbox(page).flush();
+      await undo.action(leave('ann'));
+      await outbox(page).flush();
+
+      // The page has not heard of Bob when it saves the undo.
+      await site.disconnect();
+      await office.signups.insert({ id: 'bob', shift: 'bar' });
+      await undo.undo();
+      site.sim.heal();
+      await outbox(page).flush();
+      expect(outbox(page).state.rejected.map(({ error }) => error.code)).to.eql(['check-failed']);
+      expect(undo.state).to.deep.equal({ canUndo: true, canRedo: false });
+
+      await office.signups.delete('bob');
+      await outbox(page).flush();
+      await undo.undo();
+      await outbox(page).flush();
+      expect(await placesOf(office)).to.deep.equal(['ann bar']);
     }));
 
   it('run once for each changed row, at the end', () =>

@@ -104,12 +104,12 @@ export class Intake {
   write(
     prepare: () => Intent | Promise<Intent & Checked>,
     options: WaitOptions,
-    onShown: (id: string) => void = () => {},
+    onShown: (id: string, committed: Ticket['committed']) => void = () => {},
   ): Promise<DraftRun> {
     return withTimeout(this.#ports.environment, options, CollectionError, signal => {
       const intent = unlessAborted(Promise.resolve(prepare()), signal);
-      const { id, saved } = this.add(intent, { mustSucceed: true, signal });
-      id.then(onShown, () => {}); // `saved` reports it.
+      const { id, saved, committed } = this.add(intent, { mustSucceed: true, signal });
+      id.then(given => onShown(given, committed)).catch(() => {}); // `saved` reports it.
       return saved;
     });
   }
