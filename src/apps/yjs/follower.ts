@@ -32,6 +32,8 @@ interface Reading {
   readonly stored: StoredDocument;
   /** The lineage of the rows, or an earlier one. */
   readonly lineage: string | null;
+  /** Whether a client has rows that the gateway has sent. */
+  readonly hasServedRows: boolean;
 }
 
 /** Applies the rows of one document to a `Y.Doc`, until the document is deleted or restored. */
@@ -44,6 +46,8 @@ export class Follower {
   #applied: Map<string, StoredUpdate | null> | undefined;
   /** The lineage of those. */
   #lineage: string | null = null;
+  /** The lineage in which a gateway has last sent rows of the document. */
+  #servedIn: string | null | undefined;
   #initial: FollowerPorts['initial'];
   #stopReading = (): void => {};
 
@@ -71,8 +75,11 @@ export class Follower {
       store,
       async (tx): Promise<Reading> => {
         const before = originOf(store, rows.name);
-        const stored = new StoredDocument(await rows.in(tx).where({ document: this.#name }).all());
-        return { stored, lineage: before ?? originOf(store, rows.name) };
+        const query = rows.in(tx).where({ document: this.#name });
+        const all = await query.all();
+        const hasServedRows = !!remoteOf(store) && all.length > (await query.pending()).size;
+        const lineage = before ?? originOf(store, rows.name);
+        return { stored: new StoredDocument(all), lineage, hasServedRows };
       },
       { localFirst: true },
     );
@@ -113,7 +120,11 @@ export class Follower {
     if (this.#isUndone(gone, updates)) return this.#pause(() => this.#checkRestore());
     this.#lineage = value.lineage;
     this.#apply(updates, gone);
-    this.#ports.onRows(error === null && !isLocal);
+
+    // Within a lineage, a document never loses all its committed rows. So the gateway hides them: the user has lost access.
+    if (value.hasServedRows) this.#servedIn = value.lineage;
+    const isHidden = !value.hasServedRows && this.#servedIn === value.lineage;
+    this.#ports.onRows(error === null && !isLocal && !isHidden);
   }
 
   /** Applies nothing until the work has ended, and then reads the rows anew. */

@@ -296,7 +296,7 @@ describe("a client's Yjs provider", () => {
   );
 
   it(
-    'gets only the cursors and the document names of its groups',
+    'gets only the cursors and the document names of its groups, and is not synced without access',
     withWriters(async (writers, home) => {
       const terms = { group: 'document', read: 'reader', insert: 'writer' } as const;
       const rules = [allow(writers.documents(home).collection, terms)];
@@ -319,10 +319,18 @@ describe("a client's Yjs provider", () => {
       expect(namesIn(ann.provider)).to.deep.equal(['Ann', 'Bob']);
       expect(evesPresence.others).to.deep.equal([]);
 
+      append(ann.provider, 'Rent');
+      await writers.sim.sleep(SETTLE_MS);
       await gateway.groups.remove(flat.id, bob.client.user.id!);
       await writers.sim.sleep(SETTLE_MS);
       expect(namesIn(ann.provider)).to.deep.equal(['Ann']);
       expect(namesIn(bob.provider)).not.to.include('Ann');
+      expect([ann, bob, eve].map(({ provider }) => provider.synced)).to.eql([true, false, true]);
+
+      append(ann.provider, ' is due');
+      await bob.client.accept(await gateway.groups.invite(flat.id, { level: 'writer' }));
+      await writers.sim.sleep(SETTLE_MS);
+      expect([bob.provider.synced, textOf(bob.provider)]).to.eql([true, 'Rent is due']);
     }),
   );
 
