@@ -16,7 +16,13 @@ export {
   writesOf,
   type Unsent,
 } from '../api/lifecycle/open-writes.ts';
-export { holdEdits, saveHeldEdits, type EditOwner } from '../runtime/store/held-edits.ts';
+export {
+  hasHeldEdits,
+  holdEdits,
+  keptPrefixesOf,
+  saveHeldEdits,
+  type EditOwner,
+} from '../runtime/store/held-edits.ts';
 export { downloadTests, guardUnload } from '../api/lifecycle/unload-guard.ts';
 
 /** A loop of writes counts as finished after a pause of this length. Its reads between two writes take less. */

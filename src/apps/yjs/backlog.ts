@@ -1,4 +1,5 @@
 import { fromBase64, randomHex, toBase64 } from '../../kit/bytes.ts';
+import { keptPrefixesOf } from '../../kit/writes.ts';
 import { rowsOf, wasteOf, type DocumentRow } from './rows.ts';
 import { hasEnded, type Space } from './space.ts';
 
@@ -54,6 +55,5 @@ export async function saveKeptBatches(space: Space): Promise<void> {
 /** Null if nothing may be stored. That includes a store that has ended, because the user may have signed out. */
 function prefixesOf({ store, rows }: Space): { all: string; own: string } | null {
   if (store.storagePrefix === null || hasEnded(store)) return null;
-  const all = `${store.storagePrefix}yjs/${encodeURIComponent(rows.name)}/`;
-  return { all, own: `${all}${store.device ?? 'peer'}/` };
+  return keptPrefixesOf(store, rows.name);
 }

@@ -8,7 +8,7 @@ import { keyMemoryNameOf } from '../secrets/key-memory.ts';
 import { withinDeadline } from './deadline.ts';
 import { Deletions } from './deletions.ts';
 import { announceForget, forgetNameOf } from './forget-notice.ts';
-import { saveHeldEdits } from './held-edits.ts';
+import { hasHeldEdits, saveHeldEdits } from './held-edits.ts';
 import { deleteLayerStorage, storagePrefixOf } from './layer-storage.ts';
 import { noteLogout } from './logouts.ts';
 import { dropKeeper, readMarkNote } from './mark-note.ts';
@@ -35,7 +35,7 @@ const TURN_MS = 10_000;
 
 /**
  * Removes everything that this browser keeps of a network, after its open tabs have left. Rejects with `TabringError`
- * `store-failed`, or with `busy` if the outbox has pending or rejected actions and the call is not forced.
+ * `store-failed`, or with `busy` if the outbox has pending or rejected actions, or a tab holds edits, and the call is not forced.
  */
 export async function forgetNetwork(network: string, isForced: boolean): Promise<void> {
   if (isStorageRefused()) {
@@ -133,8 +133,13 @@ export async function countUnsent(network: string, { withRejected = false } = {}
 }
 
 async function checkOutbox(network: string): Promise<void> {
-  const saved = saveHeldEdits({ storagePrefix: storagePrefixOf(network) });
-  await withinDeadline('saving the last edits', saved);
+  const owner = { storagePrefix: storagePrefixOf(network) };
+  await withinDeadline('saving the last edits', saveHeldEdits(owner));
+  if (await hasHeldEdits(owner)) {
+    const text =
+      'this browser has text that is not saved yet, or the only copy of a file: keep the application open until it is sent, or pass force: true to discard it';
+    throw new TabringError('busy', text);
+  }
 
   const count = await countUnsent(network, { withRejected: true });
   if (count === 0) return;

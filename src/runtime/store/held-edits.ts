@@ -1,33 +1,106 @@
 /*
- * Edits that a layer collects before it gives them to the outbox, such as the last keys of a shared text. A logout
- * counts only what the outbox has, so it saves them first.
+ * Work that only this browser has, and that is not in the outbox: the last keys of a shared text, or the only copy of a
+ * file. A logout would destroy it, so it asks here first.
+ *
+ * A page has a shared Web Lock while it holds such work. So a logout in any tab can wait for it without a message, and a
+ * suspended tab counts too.
  */
+
+import { pageLocks, waitForLock } from '../page-locks.ts';
+import { runningClock } from '../running-clock.ts';
+import { tryStorage } from '../web-storage.ts';
 
 /** A registered symbol, because a layer may come from another bundle than its ring. */
 const REGISTRY = Symbol.for('tabring/held-edits');
 
-/** A ring or a client. Those with the same prefix share one outbox. */
-export type EditOwner = { readonly storagePrefix?: string | null };
+/** A running tab saves a batch of text within five seconds. */
+const PATIENCE_MS = 6_000;
+
+/** A ring or a client. Those with the same prefix share one outbox. A client has a `device`. */
+export type EditOwner = { readonly storagePrefix?: string | null; readonly device?: string };
 
 /** Resolves when the outbox has the edits, and rejects if it cannot take them. */
 type Save = () => Promise<void>;
 
-function registry(): Map<Save, EditOwner> {
-  const scope = globalThis as { [REGISTRY]?: Map<Save, EditOwner> };
-  return (scope[REGISTRY] ??= new Map());
+interface Hold {
+  readonly owner: EditOwner;
+  readonly save: Save | undefined;
+  /** All holds of one prefix share a lock. So it has no gap when a failed batch is followed by the next. */
+  readonly unlock: () => void;
 }
 
-/** Announces edits that are not in the outbox yet. Returns a function that ends this. */
-export function holdEdits(owner: EditOwner, save: Save): () => void {
-  registry().set(save, owner);
-  return () => void registry().delete(save);
+function registry(): Set<Hold> {
+  const scope = globalThis as { [REGISTRY]?: Set<Hold> };
+  return (scope[REGISTRY] ??= new Set());
+}
+
+function holdsOf(owner: EditOwner): Hold[] {
+  const isSame = (other: EditOwner): boolean =>
+    other === owner || (!!owner.storagePrefix && other.storagePrefix === owner.storagePrefix);
+
+  return [...registry()].filter(hold => isSame(hold.owner));
+}
+
+/** Announces work that is not in the outbox. `save` puts it there, if that is possible. Returns a function that ends this. */
+export function holdEdits(owner: EditOwner, save?: Save): () => void {
+  const hold = { owner, save, unlock: holdsOf(owner)[0]?.unlock ?? lock(owner) };
+  registry().add(hold);
+
+  return () => {
+    registry().delete(hold);
+    if (!holdsOf(owner).some(({ unlock }) => unlock === hold.unlock)) hold.unlock();
+  };
 }
 
 /** Saves the edits that this page holds for the outbox of `owner`. */
 export async function saveHeldEdits(owner: EditOwner): Promise<void> {
-  const isSame = (other: EditOwner): boolean =>
-    other === owner || (!!owner.storagePrefix && other.storagePrefix === owner.storagePrefix);
+  await Promise.all(holdsOf(owner).flatMap(({ save }) => save?.() ?? []));
+}
 
-  const held = [...registry()].filter(([, other]) => isSame(other));
-  await Promise.all(held.map(([save]) => save()));
+/** Where a layer keeps the batches of a collection in local storage, until the outbox has them. `own` begins those of `owner`. */
+export function keptPrefixesOf(owner: EditOwner, collection: string): { all: string; own: string } {
+  const all = `${owner.storagePrefix}yjs/${encodeURIComponent(collection)}/`;
+  return { all, own: `${all}${owner.device ?? 'peer'}/` };
+}
+
+/**
+ * Whether any tab of this browser holds work of `owner` and does not save it in time, or a closed page has left some in
+ * local storage. Call it after `saveHeldEdits`, and before counting the outbox.
+ */
+export async function hasHeldEdits(owner: EditOwner): Promise<boolean> {
+  const locks = pageLocks();
+  if (!owner.storagePrefix || !locks) return false;
+
+  const signal = runningClock.timeout(PATIENCE_MS);
+  try {
+    return await waitForLock(locks, lockNameOf(owner), { signal }, () => hasKeptBatches(owner));
+  } catch (error) {
+    if (error !== signal.reason) throw error;
+    return true;
+  }
+}
+
+function hasKeptBatches(owner: EditOwner): boolean {
+  const isKept = (key: string): boolean => {
+    const collection = key.split('/').at(-3) ?? '';
+    return key.startsWith(keptPrefixesOf(owner, decodeURIComponent(collection)).own);
+  };
+
+  const keys = tryStorage(() => Object.keys(localStorage)) ?? [];
+  return keys.filter(key => key.startsWith(`${owner.storagePrefix}yjs/`)).some(isKept);
+}
+
+/** Returns a function that releases the lock. */
+function lock(owner: EditOwner): () => void {
+  const locks = owner.storagePrefix ? pageLocks() : null;
+  let unlock = (): void => {};
+  const released = new Promise<void>(resolve => (unlock = resolve));
+
+  // A page that may not use locks has no outbox on disk, which a logout in another tab could delete.
+  locks?.request(lockNameOf(owner), { mode: 'shared' }, () => released).catch(() => {});
+  return unlock;
+}
+
+function lockNameOf({ storagePrefix }: EditOwner): string {
+  return `${storagePrefix}held-edits`;
 }

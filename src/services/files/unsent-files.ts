@@ -1,9 +1,10 @@
 import type { Tabring } from '../../index.ts';
 import { Listeners } from '../../kit/listeners.ts';
 import { Deferred, onAbort } from '../../kit/waiting.ts';
-import { writesOf, type Unsent } from '../../kit/writes.ts';
+import { holdEdits, writesOf, type Unsent } from '../../kit/writes.ts';
+import type { UnsentState } from './keeping/port.ts';
 
-/** Tells `close`, the hooks and the outbox which files have not left this browser. */
+/** Tells `close`, `forget`, the hooks and the outbox which files have not left this browser. */
 export class UnsentFiles implements Unsent {
   readonly sharedName = null;
   count = 0;
@@ -11,6 +12,7 @@ export class UnsentFiles implements Unsent {
   readonly #signal: AbortSignal;
   readonly #listeners: Listeners;
   #isSending = false;
+  #endHold: (() => void) | undefined;
 
   /** The signal fires when the files are closed. */
   constructor(ring: Tabring, signal: AbortSignal) {
@@ -22,7 +24,7 @@ export class UnsentFiles implements Unsent {
     const stop = ring.on('ringchange', () => this.#listeners.emit());
     onAbort(signal, () => {
       stop();
-      this.set(0, false);
+      this.set({ count: 0, isSending: false, hasSoleCopy: false });
     });
   }
 
@@ -31,8 +33,10 @@ export class UnsentFiles implements Unsent {
     return writesOf(this.#ring)?.unsent !== undefined;
   }
 
-  set(count: number, isSending: boolean): void {
+  set({ count, isSending, hasSoleCopy }: UnsentState): void {
     const isOpen = !this.#signal.aborted;
+    // With a vault, the rows outlast a logout, and would name a lost file. Without one, a lone browser could never log out.
+    this.#hold(isOpen && hasSoleCopy && !!this.#ring.vaultFiles);
     this.count = isOpen ? count : 0;
     this.#isSending = isOpen && isSending;
     this.#listeners.emit();
@@ -52,5 +56,14 @@ export class UnsentFiles implements Unsent {
     };
     check();
     await sent.reached.finally(this.#listeners.add(check));
+  }
+
+  /** While it holds, `Tabring.forget` refuses. */
+  #hold(isHeld: boolean): void {
+    if (isHeld) this.#endHold ??= holdEdits(this.#ring);
+    else {
+      this.#endHold?.();
+      this.#endHold = undefined;
+    }
   }
 }

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import * as Y from 'yjs';
 import { openDocuments, TabringProvider } from '../../../src/apps/yjs/index.ts';
 import { Tabring } from '../../../src/index.ts';
+import { keptPrefixesOf } from '../../../src/kit/writes.ts';
 import { outbox } from '../../../src/services/collections/index.ts';
 import { codeOf } from '../../support/errors.ts';
 
@@ -28,5 +29,15 @@ describe('Tabring.forget in a page with a Yjs provider', () => {
 
     Object.assign(ring, { transaction, commit });
     provider.doc.destroy();
+  });
+
+  it('refuses while a closed page has left text in local storage', async function () {
+    this.timeout(60_000);
+    await Tabring.forget({ network, force: true });
+    const ring = await Tabring.join({ network });
+    localStorage.setItem(`${keptPrefixesOf(ring, 'my/notes').own}0123`, '{}');
+
+    expect(await codeOf(Tabring.forget({ network }))).to.equal('busy');
+    expect(ring.status).not.to.equal('left');
   });
 });

@@ -219,6 +219,51 @@ describe('files in a vault', () => {
   );
 
   it(
+    'keeps the only copy of a file that does not fit, however long its author is away',
+    inHome(async home => {
+      const { sim } = home;
+      let ann = await home.open();
+      await expensesOf(ann).insert({ id: 'taxi' });
+      await outbox(ann).flush();
+      await home.night(ann);
+      const folder = sim.vault.log.copy();
+      ann = await home.open({}, ann);
+      await expensesOf(ann).insert({ id: 'lunch' });
+      await outbox(ann).flush();
+      await home.night(ann);
+
+      // The guest's visit ends with the commit, and meets nobody.
+      home.putBack(folder);
+      sim.vault.log.files.bytesMax = 0;
+      let guest = await home.open();
+      const expenses = expensesOf(guest);
+      const photo = await (await openFiles(guest)).add(PHOTO);
+      await expenses.insert({ id: 'fuel', photo });
+      await outbox(guest).flush();
+      expect(outbox(guest).state).to.deep.include({ pending: [], localFileCount: 1 });
+      await home.night(guest);
+
+      // Ann merges the folders, and collects garbage for longer than any period lasts.
+      for (let count = 0; count < 5; count++) {
+        ann = await home.open({}, ann);
+        expensesOf(ann);
+        await sim.sleep(60_000);
+        sim.close(ann);
+        await sim.sleep(50 * DAY_MS);
+      }
+
+      guest = await home.open({}, guest);
+      expensesOf(guest);
+      await until(sim, () => outbox(guest).state.localFileCount === 1);
+      await home.night(guest);
+
+      sim.vault.log.files.bytesMax = 2 ** 30;
+      await visit(home, guest);
+      expect(await readAlone(home, photo.id)).to.equal(true);
+    }),
+  );
+
+  it(
     'deletes the blobs 30 days after the drop, although no two people meet',
     inHome(async home => {
       const { ann, id } = await leavePhoto(home);

@@ -26,7 +26,7 @@ import { FilesOnDemand, type ClientFiles } from './client-files.ts';
 import { Connection, TIMEOUT_MS, type ClientStatus } from './connection.ts';
 import { errorOf } from './handshake.ts';
 import { countStoredEdits, givenIdentity, storedIdentity, type Identity } from './identity.ts';
-import { sendLastEdits } from './last-edits.ts';
+import { checkHeldEdits, sendLastEdits } from './last-edits.ts';
 import { needsRing, RemoteCollection, unsupported } from './remote-collection.ts';
 import { RemoteRoom } from './remote-room.ts';
 import { clientLineage, RemoteSender, ringLineage } from './remote-sender.ts';
@@ -251,6 +251,8 @@ export class Client extends Resource {
     const { force = false, timeoutMs = Infinity } = checks.wait(options);
     checks.type('force', force, 'boolean');
     return withTimeout(this.environment, options, AccessError, async signal => {
+      if (!force) await checkHeldEdits(this);
+
       // A closed client can send nothing, but its stored edits would be sent in the next visit.
       const isClosed = !force && this.status === 'closed';
       const terms = { signal, force, limitMs: timeoutMs / 2 };

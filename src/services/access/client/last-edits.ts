@@ -1,5 +1,5 @@
 import { Deferred, withTimeout } from '../../../kit/waiting.ts';
-import { saveHeldEdits, type EditOwner } from '../../../kit/writes.ts';
+import { hasHeldEdits, saveHeldEdits, type EditOwner } from '../../../kit/writes.ts';
 import type { PartitionStore, PendingAction } from '../../collections/index.ts';
 import { withEngine } from '../../collections/remote/client-side.ts';
 import { AccessError } from '../errors.ts';
@@ -14,6 +14,16 @@ interface Terms {
   /** Whether to go on if the outbox cannot be read, as after `close` or with a damaged record. */
   readonly force: boolean;
   readonly limitMs: number;
+}
+
+/** Waits until the outbox has the text that any tab of this browser has collected. Rejects with `unsent` if it does not get it. */
+export async function checkHeldEdits(owner: EditOwner): Promise<void> {
+  await saveHeldEdits(owner);
+  if (!(await hasHeldEdits(owner))) return;
+
+  const text =
+    'nothing was deleted, because this browser has text that is not saved yet; force: true discards it';
+  throw new AccessError('unsent', text);
 }
 
 /** Sends the pending edits while that makes progress. Returns the rejected ones, and those still pending. */

@@ -138,7 +138,16 @@ export interface Context {
   readonly holdPage?: (() => () => void) | undefined;
   readonly vault?: VaultPort;
   /** Hears how many files have not left this browser, and whether some are on their way. */
-  readonly unsent?: { isShown(): boolean; set(count: number, isSending: boolean): void };
+  readonly unsent?: { isShown(): boolean; set(state: UnsentState): void };
   /** Fires when the tab closes its files. */
   readonly signal: AbortSignal;
+}
+
+/** The files that have not left this browser. */
+export interface UnsentState {
+  readonly count: number;
+  /** Whether some are on their way. */
+  readonly isSending: boolean;
+  /** Whether no other browser has one of them. An upload may be of a file that others keep too. */
+  readonly hasSoleCopy: boolean;
 }

@@ -75,7 +75,11 @@ export class SoleCopies {
 
   #tell(): void {
     const count = new Set([...this.#ids, ...this.#sending.keys()]).size;
-    this.#context.unsent?.set(count, this.#sending.size > 0);
+    this.#context.unsent?.set({
+      count,
+      isSending: this.#sending.size > 0,
+      hasSoleCopy: this.#ids.size > 0,
+    });
   }
 
   #isSole(id: FileId, record: FileRecord | null): boolean {

@@ -3,6 +3,7 @@ import { yCollab } from 'y-codemirror.next';
 import * as Y from 'yjs';
 import { openDocuments, TabringProvider, type Documents } from '../../../../src/apps/yjs/index.ts';
 import { Tabring } from '../../../../src/index.ts';
+import { openFiles } from '../../../../src/services/files/index.ts';
 
 /* A note in CodeMirror, in a network with a vault. `?name=` is the user's name. The test replaces the server. */
 
@@ -36,15 +37,20 @@ function editorText(): string {
 declare global {
   interface Window {
     editorText?: typeof editorText;
+    addGuarded?: () => Promise<unknown>;
+    logOut?: () => Promise<unknown>;
   }
 }
 
 window.editorText = editorText;
+const network = { network: 'notes', secret: 'the secret of these notes' };
+window.logOut = () => Tabring.forget(network).catch((error: { code: string }) => error.code);
 const ring = await Tabring.join({
-  network: 'notes',
-  secret: 'the secret of these notes',
+  ...network,
   signaling: 'https://signaling.invalid/',
   vault: true,
 });
+// No vault takes a guarded file.
+window.addGuarded = async () => (await openFiles(ring, { authorize: () => true })).add('a secret');
 const name = new URLSearchParams(location.search).get('name');
 showNote(openDocuments(ring, 'notes'), 'agenda', name, document.body);

@@ -66,7 +66,25 @@ it('shows text and cursors, keeps offline typing across a reload, and leaves all
     await type(second, 'End', '!');
     await shows(bobs, `${all}![Bob's other tab]`);
     await net.settled();
+
+    // A logout in one tab counts the keys that the other has not saved yet. Its batch ends only when the test says so.
+    await second.evaluate(() => {
+      const { setTimeout } = window;
+      Object.assign(window, { setTimeout: () => 0 });
+      document.execCommand('insertText', false, '?');
+      queueMicrotask(() => queueMicrotask(() => Object.assign(window, { setTimeout })));
+    });
+    assert.equal(await bobs.evaluate(() => window.logOut!()), 'busy');
+    await second.evaluate(() => dispatchEvent(new Event('visibilitychange')));
+    await shows(bobs, `${all}!?[Bob's other tab]`);
+    await net.settled();
+
     await second.close();
     await bobs.close();
-    await shows(await (await net.person()).open(`${PAGE}Cy`), `${all}!`);
+    const cys = await (await net.person()).open(`${PAGE}Cy`);
+    await shows(cys, `${all}!?`);
+
+    // Nor does a logout destroy the only copy of a file.
+    await cys.evaluate(() => window.addGuarded!());
+    assert.equal(await cys.evaluate(() => window.logOut!()), 'busy');
   }));
