@@ -38,6 +38,8 @@ declare global {
   interface Window {
     editorText?: typeof editorText;
     addGuarded?: () => Promise<unknown>;
+    stallSaving?: () => void;
+    resumeSaving?: () => void;
     logOut?: () => Promise<unknown>;
   }
 }
@@ -53,4 +55,10 @@ const ring = await Tabring.join({
 // No vault takes a guarded file.
 window.addGuarded = async () => (await openFiles(ring, { authorize: () => true })).add('a secret');
 const name = new URLSearchParams(location.search).get('name');
-showNote(openDocuments(ring, 'notes'), 'agenda', name, document.body);
+const notes = openDocuments(ring, 'notes');
+window.stallSaving = () => {
+  const insert = notes.collection.insert.bind(notes.collection);
+  const resumed = new Promise<void>(resolve => (window.resumeSaving = resolve));
+  notes.collection.insert = row => resumed.then(() => insert(row));
+};
+showNote(notes, 'agenda', name, document.body);

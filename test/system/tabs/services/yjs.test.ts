@@ -67,15 +67,16 @@ it('shows text and cursors, keeps offline typing across a reload, and leaves all
     await shows(bobs, `${all}![Bob's other tab]`);
     await net.settled();
 
-    // A logout in one tab counts the keys that the other has not saved yet. Its batch ends only when the test says so.
+    // A logout in one tab counts the keys that the other has not saved yet, also if local storage lacks them.
+    await second.evaluate(() => window.stallSaving!());
+    await type(second, 'End', '?');
+    await waitFor(second, () => Object.keys(localStorage).some(key => key.includes('yjs/')));
     await second.evaluate(() => {
-      const { setTimeout } = window;
-      Object.assign(window, { setTimeout: () => 0 });
-      document.execCommand('insertText', false, '?');
-      queueMicrotask(() => queueMicrotask(() => Object.assign(window, { setTimeout })));
+      for (const key of Object.keys(localStorage))
+        if (key.includes('yjs/')) localStorage.removeItem(key);
     });
     assert.equal(await bobs.evaluate(() => window.logOut!()), 'busy');
-    await second.evaluate(() => dispatchEvent(new Event('visibilitychange')));
+    await second.evaluate(() => window.resumeSaving!());
     await shows(bobs, `${all}!?[Bob's other tab]`);
     await net.settled();
 
