@@ -72,8 +72,8 @@ it('shows text and cursors, keeps offline typing across a reload, and leaves all
     await type(second, 'End', '?');
     await waitFor(second, () => Object.keys(localStorage).some(key => key.includes('yjs/')));
     await second.evaluate(() => {
-      for (const key of Object.keys(localStorage))
-        if (key.includes('yjs/')) localStorage.removeItem(key);
+      const kept = Object.keys(localStorage).filter(key => key.includes('yjs/'));
+      for (const key of kept) localStorage.removeItem(key);
     });
     assert.equal(await bobs.evaluate(() => window.logOut!()), 'busy');
     await second.evaluate(() => window.resumeSaving!());
