@@ -66,7 +66,26 @@ it('shows text and cursors, keeps offline typing across a reload, and leaves all
     await type(second, 'End', '!');
     await shows(bobs, `${all}![Bob's other tab]`);
     await net.settled();
+
+    // A logout in one tab counts the keys that the other has not saved yet, also if local storage lacks them.
+    await second.evaluate(() => window.stallSaving!());
+    await type(second, 'End', '?');
+    await waitFor(second, () => Object.keys(localStorage).some(key => key.includes('yjs/')));
+    await second.evaluate(() => {
+      const kept = Object.keys(localStorage).filter(key => key.includes('yjs/'));
+      for (const key of kept) localStorage.removeItem(key);
+    });
+    assert.equal(await bobs.evaluate(() => window.logOut!()), 'busy');
+    await second.evaluate(() => window.resumeSaving!());
+    await shows(bobs, `${all}!?[Bob's other tab]`);
+    await net.settled();
+
     await second.close();
     await bobs.close();
-    await shows(await (await net.person()).open(`${PAGE}Cy`), `${all}!`);
+    const cys = await (await net.person()).open(`${PAGE}Cy`);
+    await shows(cys, `${all}!?`);
+
+    // Nor does a logout destroy the only copy of a file.
+    await cys.evaluate(() => window.addGuarded!());
+    assert.equal(await cys.evaluate(() => window.logOut!()), 'busy');
   }));
