@@ -2,7 +2,7 @@ import { useState } from 'react';
 // oxlint-disable-next-line import/no-unassigned-import -- It defines the element.
 import 'tabring/collections/elements/ring-history';
 import type { History, HistoryEntry } from 'tabring/collections/history';
-import type { Card } from './data.ts';
+import type { Card } from './rows.ts';
 
 /** Undefined leaves the entry to the element, which names a row by its title or text. */
 function describe({ changes }: HistoryEntry): string | undefined {

@@ -3,6 +3,7 @@ import { flushSync } from 'react-dom';
 import { useRow, useRows } from 'tabring/react';
 import { draftOf, useKeptFocus, type CardDraft, type CardDrafts } from './card-drafts.ts';
 import * as board from './data.ts';
+import type { Card, Comment } from './rows.ts';
 import { TextForm } from './text-form.tsx';
 
 export interface BoardProps {
@@ -27,7 +28,7 @@ export function CardView({
   card,
   index,
   isPending,
-}: BoardProps & { card: board.Card; index: number; isPending: boolean }) {
+}: BoardProps & { card: Card; index: number; isPending: boolean }) {
   const { id, list, title } = card;
   const { rows: comments, pending } = useRows(data.comments.where({ card: id }).orderBy('at'));
   const { row: picture, isPending: isPicturePending } = useRow(data.pictures, id);
@@ -43,7 +44,7 @@ export function CardView({
     // The control that had the focus is gone.
     (item.current?.querySelector<HTMLElement>('[name=title]') ?? item.current)?.focus();
   };
-  const removeComment = (comment: board.Comment): void => {
+  const removeComment = (comment: Comment): void => {
     item.current?.focus();
     run(board.deleteComment(data, card, comment));
   };

@@ -2,7 +2,7 @@ import { generateKeyBetween } from 'fractional-indexing';
 import type { Tabring } from 'tabring';
 import { actions, collection, CollectionError, Presence, UndoManager } from 'tabring/collections';
 import { history } from 'tabring/collections/history';
-import * as v from 'valibot';
+import { CARD, COMMENT, PICTURE, type Card, type Comment, type Picture } from './rows.ts';
 import {
   checkContents,
   checkPicture,
@@ -20,12 +20,6 @@ const PICTURE_PIXELS = 1_000;
 /** Reads what the user sees, with the changes that are not committed yet. */
 const OPTIMISTIC = { optimistic: true };
 
-const CARD = v.object({ id: v.string(), list: v.string(), place: v.string(), title: v.string() });
-const COMMENT = v.object({ id: v.string(), card: v.string(), at: v.string(), text: v.string() });
-const PICTURE = v.object({ id: v.string(), bytes: v.instance(Uint8Array) });
-export type Card = v.InferOutput<typeof CARD>;
-export type Comment = v.InferOutput<typeof COMMENT>;
-export type Picture = v.InferOutput<typeof PICTURE>;
 export type Data = ReturnType<typeof openBoard>;
 
 /** The title is in each action, so that the outbox can name the card. */

@@ -1,5 +1,5 @@
 import type { Conflict } from 'tabring';
-import type { Card } from './data.ts';
+import type { Card } from './rows.ts';
 
 /** Names a conflict of a merge for `<ring-status>`. */
 export function describeConflict({ collection, kept, other }: Conflict): string | undefined {

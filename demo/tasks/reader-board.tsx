@@ -3,7 +3,8 @@ import { collection } from 'tabring/collections';
 import { useLive } from 'tabring/react';
 import type { View } from 'tabring/views';
 import 'tabring/views/elements'; // oxlint-disable-line import/no-unassigned-import
-import { LISTS, type Card, type Comment } from './data.ts';
+import { LISTS } from './data.ts';
+import type { Card, Comment } from './rows.ts';
 
 /** The board as the holder of a read-only link sees it. This page joins no ring. */
 export function ReaderBoard({ signaling, secret }: { signaling: string; secret: string }) {

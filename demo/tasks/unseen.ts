@@ -1,4 +1,4 @@
-import type { Card, Comment, Picture } from './data.ts';
+import type { Card, Comment, Picture } from './rows.ts';
 
 /*
  * An action may commit days after it was made, and replaces what it finds then. So each one carries what its author has
