@@ -3,6 +3,7 @@ import { createElement, StrictMode, useMemo, type ReactNode } from 'react';
 import { createRoot, type Root } from 'react-dom/client';
 import * as v from 'valibot';
 import type { Tabring } from '../../../src/index.ts';
+import { holdEdits, keptPrefixesOf } from '../../../src/kit/writes.ts';
 import {
   useClient,
   useGateway,
@@ -108,6 +109,33 @@ describe('a client in a page', () => {
     await isShown('serving online writer online a second');
     root.unmount();
     await until(() => gateway.status === 'closed' && latest?.state.client?.status === 'closed');
+  });
+
+  it('does not remove its own device before the text of its other pages is sent', async () => {
+    const gateway = await serve(ring, { rules: rulesOf(ring), onError });
+    await gateway.create();
+    const client = await gateway.connect();
+    await client.accept(await gateway.invite({ level: 'writer' }));
+    await notesOf(client).localRows();
+
+    const leftByClosedPage = `${keptPrefixesOf(client, 'notes').own}batch`;
+    localStorage.setItem(leftByClosedPage, 'text');
+    const code = await codeOf(client.people.removeDevice(client.device));
+    localStorage.removeItem(leftByClosedPage);
+    expect([code, client.user.level]).to.deep.equal(['unsent', 'writer']);
+
+    // As for another tab's batch, this page has the lock to go by, and no way to save it.
+    const endHold = holdEdits(client);
+    const removed = client.people.removeDevice(client.device);
+    const isAwaited = async () =>
+      (await navigator.locks.query()).pending!.some(
+        ({ name, mode }) => name!.endsWith('held-edits') && mode === 'exclusive',
+      );
+    await untilEqual(isAwaited, true);
+    await notesOf(client).insert({ id: 'typed' });
+    endHold();
+    await removed;
+    expect(await notesOf(ring).get('typed')).to.deep.equal({ id: 'typed' });
   });
 
   it('resumes its copy from the database, and deletes it there when it is denied', async () => {

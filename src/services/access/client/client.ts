@@ -316,6 +316,9 @@ export class Client extends Resource {
   async #callAfterEdits(call: Call, options: WaitOptions, share: number): Promise<Answer> {
     const { signal, timeoutMs } = checks.wait(options);
     const startMs = this.environment.now();
+    // Text outside the outbox would be lost without being listed as rejected.
+    await withTimeout(this.environment, options, AccessError, () => checkHeldEdits(this));
+
     const limitMs = (timeoutMs ?? Infinity) * share;
     const unsent = await sendLastEdits(this, this.#connection, { signal, force: true, limitMs });
     const restMs = timeoutMs && timeoutMs - Math.floor(this.environment.now() - startMs);

@@ -22,7 +22,7 @@ export async function checkHeldEdits(owner: EditOwner): Promise<void> {
   if (!(await hasHeldEdits(owner))) return;
 
   const text =
-    'nothing was deleted, because this browser has text that is not saved yet; force: true discards it';
+    'nothing was changed, because this browser has shared text that is not saved yet: open its document, or discard it with forget({ force: true })';
   throw new AccessError('unsent', text);
 }
 

@@ -17,12 +17,22 @@ const HOLD_MS = 5_000;
 /** Enough microtasks for a result to pass through the application's helpers, and reach the action's next call. */
 const REACTION_TICK_COUNT = 1_000;
 
+/** An exposed action may never come again, so only this many are remembered. */
+const EXPOSED_COUNT_MAX = 1_000;
+
 /** What an action may read. */
 export interface Confinement {
   /** Hides rows from its calls through `in(tx)`. */
   readonly filter: RowsFilter;
   /** Whether a collection has rows that the filter may hide. A read without a name may be of any collection. */
   hasGroups(name: string | undefined): boolean;
+}
+
+export interface ConfinedAction {
+  /** The same in each run of one call. */
+  readonly id: string;
+  readonly tx: Transaction;
+  readonly confinement: Confinement;
 }
 
 /**
@@ -36,18 +46,18 @@ export interface Confinement {
  *    are discarded.
  * 4. An exposed run that goes on in the very task in which the read returns has waited for it, and is rejected as in 1.
  *    Any other one may just be slow. It stays undecided, and its client sends it again.
+ * 5. Reads wait for the whole of that next run. Otherwise a page that keeps reading would starve a slow action.
  */
 export function runConfined<T>(
   ring: Tabring,
-  tx: Transaction,
-  confinement: Confinement,
+  action: ConfinedAction,
   work: () => T,
 ): Promise<Awaited<T>> {
   const known = readGuards.get(ring);
   const runs = known instanceof ConfinedRuns ? known : new ConfinedRuns(ring);
   readGuards.set(ring, runs);
 
-  return runs.run(new Run(tx, confinement), work);
+  return runs.run(action, work);
 }
 
 /** The confined actions that are running in one ring. */
@@ -55,13 +65,16 @@ class ConfinedRuns implements ReadGuard {
   readonly #ring: Tabring;
   readonly #scope: Scope;
   readonly #runs = new Set<Run>();
+  /** The ids of the actions whose last run was exposed, oldest first. */
+  readonly #exposed = new Set<string>();
 
   constructor(ring: Tabring) {
     this.#ring = ring;
     this.#scope = new Scope(ring);
   }
 
-  async run<T>(run: Run, work: () => T): Promise<Awaited<T>> {
+  async run<T>(action: ConfinedAction, work: () => T): Promise<Awaited<T>> {
+    const run = new Run(action, this.#exposed.delete(action.id));
     const end = (): void => {
       this.#runs.delete(run);
       run.ended.reach();
@@ -91,28 +104,44 @@ class ConfinedRuns implements ReadGuard {
     const running = (): Run[] => suspects.filter(run => this.#runs.has(run));
     const result = await reading;
 
-    const ends = running().flatMap(run => (run.isExposed ? [] : run.ended.reached));
-    if (ends.length > 0) await within(environment, Promise.all(ends), HOLD_MS);
+    const waitFor = ({ ended, isRepeated }: Run): Promise<unknown> =>
+      isRepeated ? ended.reached : within(environment, ended.reached, HOLD_MS);
+    await Promise.all(running().flatMap(run => (run.isExposed ? [] : waitFor(run))));
     if (running().length === 0) return result;
 
     // In a task of its own, nothing but this result can wake a run.
     await sleep(environment, 0);
-    for (const run of running()) void run.expose(name);
+    for (const run of running()) {
+      this.#noteExposed(run);
+      void run.expose(name);
+    }
     return result;
+  }
+
+  #noteExposed({ id }: Run): void {
+    this.#exposed.add(id);
+
+    const [oldest = id] = this.#exposed;
+    if (this.#exposed.size > EXPOSED_COUNT_MAX) this.#exposed.delete(oldest);
   }
 }
 
 /** One run of an action's function. */
 class Run {
+  readonly id: string;
   readonly tx: Transaction;
   readonly confinement: Confinement;
+  /** Whether the run before it was exposed. */
+  readonly isRepeated: boolean;
   readonly ended = new Deferred<void>();
   /** What the run ends with, whatever its function does. */
   #failure: Error | null = null;
   /** The refusal of the read that is returning in this task. */
   #refusal: Error | null = null;
 
-  constructor(tx: Transaction, confinement: Confinement) {
+  constructor({ id, tx, confinement }: ConfinedAction, isRepeated: boolean) {
+    this.id = id;
+    this.isRepeated = isRepeated;
     this.tx = tx;
     this.confinement = confinement;
   }

@@ -246,7 +246,15 @@ export class BatchWriter {
       const start = () =>
         run(withIds(own, saved(action), this.#caller.device), result.value, context);
       const value = await (group !== undefined && reads !== 'all'
-        ? runConfined(ring, own, rules.ownGroups(user), start)
+        ? runConfined(
+            ring,
+            {
+              id: `${this.#caller.device}/${idOf(action)}`,
+              tx: own,
+              confinement: rules.ownGroups(user),
+            },
+            start,
+          )
         : start());
       // Here, because `guarded` may then give a creation id to a row that the action has only read.
       await check(served);

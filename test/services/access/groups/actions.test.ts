@@ -214,6 +214,29 @@ describe('an action with a group that reads without in(tx)', () => {
       },
     );
   });
+
+  it('commits a slow one in its second run, although the page keeps reading', () => {
+    let runCount = 0;
+    return story(
+      async (_, __, ___, { environment }) => {
+        runCount += 1;
+        await sleep(environment, 8_000);
+        return 'done';
+      },
+      async (call, bills, { ring }) => {
+        const committed = call('slow');
+        const counts: Promise<number>[] = [];
+        for (let second = 0; second < 40; second++) {
+          counts.push(bills.where({}).count());
+          await sleep(ring.environment, 1_000);
+        }
+
+        expect(runCount).to.equal(2);
+        expect(await committed).to.include({ who: '"done"' });
+        expect((await Promise.all(counts)).at(-1)).to.equal(2);
+      },
+    );
+  });
 });
 
 describe('a rule', () => {
