@@ -71,6 +71,8 @@ export class Deployment {
         const said = deployment.lines.slice(-60).join('\n');
         throw new Error(`${String(cause)}\nThe servers said:\n${said}`, { cause });
       } finally {
+        // The pages end first, because a gateway reports a server that has gone.
+        await Promise.all(lab.browsers.map(browser => browser.close()));
         await Promise.all(deployment.#stops.map(stop => stop()));
       }
     });
