@@ -69,6 +69,12 @@ export class ClientState {
     return this.runner?.note ?? this.server?.note ?? null;
   }
 
+  /** The log of that note. A runner scans all slots for a whole note, and the peer asks for the log once for each slot. */
+  get log(): Note['log'] {
+    const { runner, server } = this;
+    return runner ? runner.log : (server?.note?.log ?? null);
+  }
+
   get isAside(): boolean {
     return this.#current.type === 'aside';
   }

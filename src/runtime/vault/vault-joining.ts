@@ -78,7 +78,7 @@ export class VaultJoining {
     await unlessAborted(Promise.race([this.untilLoaded(), ...limits]), signal);
 
     // A new device can show the rows of an existing log before it has joined.
-    const isLogServed = this.#status.isNew === false && this.#state.note?.log;
+    const isLogServed = this.#status.isNew === false && this.#state.log;
     if (!hasPlace && isLogServed) this.#ports.copy.offerFirst();
   }
 

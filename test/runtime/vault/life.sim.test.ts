@@ -1,8 +1,10 @@
 // A vault is created, filled, compacted and removed, in simulated tabs.
 import { expect } from 'chai';
+import { Absences } from '../../../src/core/replication/lineage/absences.ts';
 import type { Tabring } from '../../../src/index.ts';
 import { collection, outbox } from '../../../src/services/collections/index.ts';
 import { olderCores } from '../../support/older-core.ts';
+import { restoredStubs } from '../../support/stubs.ts';
 import { codeOf, DAY_MS, HOME, inHome, isRunner, type Home } from './home.ts';
 
 const logBytes = ({ sim }: Home): number =>
@@ -16,6 +18,8 @@ const noise = ({ sim }: Home, length: number): Uint8Array =>
   new Uint8Array(length).map(() => sim.random.below(256));
 
 describe('a vault', () => {
+  const stubs = restoredStubs();
+
   it(
     'needs a secret, and room on the server',
     inHome(async home => {
@@ -23,6 +27,26 @@ describe('a vault', () => {
       home.sim.vault.log.noRoom = 'the server has too many vaults';
       expect(await codeOf(home.open())).to.equal('vault-refused');
     }),
+  );
+
+  it(
+    'is created without a scan of all slots for each slot that its founder gives up',
+    inHome(
+      async home => {
+        const { blocked } = Absences.prototype;
+        let scanCount = 0;
+        stubs.replace(Absences.prototype, 'blocked', function (this: Absences) {
+          scanCount += 1;
+          return blocked.call(this);
+        });
+
+        await home.open();
+        await home.sim.sleep(5_000);
+
+        expect(scanCount).to.be.below(256);
+      },
+      { slotCount: 256 },
+    ),
   );
 
   it(
