@@ -1,3 +1,4 @@
+import { beginCall, guardCall, guardObserver, transactionGuards } from './data/call-guards.ts';
 import { runs } from './data/last-steps.ts';
 import { checkNesting } from './data/nesting.ts';
 import { isOwnName, reportOutsideWrite } from './data/outside-calls.ts';
@@ -103,18 +104,24 @@ export abstract class RingData extends EventTarget {
   ): Promise<Result> {
     const scoped = this.#scoped(work, options);
     if (isByLibrary(options)) return begin(scoped);
+
+    const guard = beginCall(this);
     let returned: (Transaction & { readonly hasWrites?: boolean }) | null = null;
     const watched = async (transaction: Transaction): Promise<T> => {
       returned = null;
+      if (guard) transactionGuards.set(transaction, guard);
       const result = await scoped(transaction);
       returned = transaction;
       return result;
     };
-    return trackWrite(
+    const tracked = trackWrite(
       this,
       () => begin(watched),
       () => returned?.hasWrites ?? true,
     );
+
+    // Only the outcome is delayed. A function that waited would hold its turn, and conflict more often.
+    return guard?.run([], () => tracked) ?? tracked;
   }
 
   #scoped<T>(
@@ -303,7 +310,7 @@ export abstract class RingData extends EventTarget {
    * constraint, until they are resolved. A collection lists its rows once a tab has opened it. Rejects as `get` does.
    */
   async conflicts(options: CallOptions = {}): Promise<Conflict[]> {
-    return (await this.#conflictList()).list(options);
+    return guardCall({ store: this }, async () => (await this.#conflictList()).list(options));
   }
 
   /** Calls `observer` with the result of `conflicts`, and again when one is added or resolved. Returns a function that stops it. */
@@ -312,11 +319,11 @@ export abstract class RingData extends EventTarget {
     const { environment, supervisor } = this.#parts;
     supervisor.checkNotLeft();
     const stopped = new AbortController();
+    const isActive = (): boolean => !stopped.signal.aborted && supervisor.status !== 'left';
+    const tell = guardObserver({ store: this }, observer, isActive);
     this.#conflictList()
       .then(list => {
-        if (stopped.signal.aborted || supervisor.status === 'left') return;
-
-        list.observe(observer, stopped.signal);
+        if (isActive()) list.observe(tell, stopped.signal);
       })
       .catch((error: unknown) => environment.reportError(error));
     return () => stopped.abort();

@@ -1,2 +1,2 @@
 export { groupBy, shuffled } from '../core/kernel/lists.ts';
-export { pushTo } from '../core/kernel/machine.ts';
+export { pushTo, remember } from '../core/kernel/machine.ts';

@@ -3,6 +3,14 @@ import { BY_LIBRARY } from '../api/lifecycle/open-writes.ts';
 import type { Transaction, TransactionOptions } from '../index.ts';
 import { isVaultFull } from './errors.ts';
 
+export {
+  beginCall,
+  guardCall,
+  guardians,
+  guardObserver,
+  transactionGuards,
+  type CallGuard,
+} from '../api/data/call-guards.ts';
 export { committedVersions, renewals } from '../api/data/last-steps.ts';
 export { checkNesting } from '../api/data/nesting.ts';
 export { reportOnce, reportOutsideWrite } from '../api/data/outside-calls.ts';

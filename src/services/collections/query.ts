@@ -22,7 +22,7 @@ import { bulkOptions, readOptions, type StoreCallOptions } from './support/store
 
 /** What a query needs of its collection. */
 export interface QueryPorts extends ObservedRows {
-  /** See `guardRead`. */
+  /** See `guardCall`. */
   readonly guard: <T>(read: () => Promise<T>) => Promise<T>;
   deleteRows(query: QueryOptions, options: StoreCallOptions): Promise<number>;
 }

@@ -1,17 +1,14 @@
-import type { Tabring, Transaction } from '../../../index.ts';
-import { Scope } from '../../../kit/transactions.ts';
+import type { Environment, Tabring, Transaction } from '../../../index.ts';
+import { codeOf } from '../../../kit/errors.ts';
+import { guarded } from '../../../kit/listeners.ts';
+import { remember } from '../../../kit/lists.ts';
+import { guardians, Scope, type CallGuard } from '../../../kit/transactions.ts';
 import { Deferred, sleep } from '../../../kit/waiting.ts';
 import { CollectionError } from '../../collections/remote/client-side.ts';
-import {
-  readGuards,
-  withFilter,
-  within,
-  type ReadGuard,
-  type RowsFilter,
-} from '../../collections/remote/gateway-side.ts';
+import { withFilter, within, type RowsFilter } from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
 
-/** How long a read waits for the actions that may have begun it. A transaction's turn lasts as long. */
+/** How long a call waits for the actions that may have begun it. A transaction's turn lasts as long. */
 const HOLD_MS = 5_000;
 
 /** Enough microtasks for a result to pass through the application's helpers, and reach the action's next call. */
@@ -20,11 +17,14 @@ const REACTION_TICK_COUNT = 1_000;
 /** An exposed action may never come again, so only this many are remembered. */
 const EXPOSED_COUNT_MAX = 1_000;
 
+/** The codes with which a signal or a timeout ends a call. */
+const GIVING_UP = new Set<unknown>(['aborted', 'timeout']);
+
 /** What an action may read. */
 export interface Confinement {
   /** Hides rows from its calls through `in(tx)`. */
   readonly filter: RowsFilter;
-  /** Whether a collection has rows that the filter may hide. A read without a name may be of any collection. */
+  /** Whether a collection has rows that the filter may hide. A call without a name may use any collection. */
   hasGroups(name: string | undefined): boolean;
 }
 
@@ -37,36 +37,37 @@ export interface ConfinedAction {
 
 /**
  * Runs an action that may read only its caller's groups. It fails if it may have got rows without `in(tx)`.
- * Browsers cannot tell in general which code has made a call, so this does not rely on it:
+ * Browsers cannot tell in general which code has made a call, so this does not rely on it. The rules apply to each
+ * read, write, transaction and subscription that uses a collection with groups (see `call-guards.ts`):
  *
- * 1. A read that the stack shows to be part of such an action is refused.
- * 2. Any other read of a collection with groups returns only when the runs that were under way at its start have ended.
- *    So none of them gets its rows. The page's own reads are only delayed.
- * 3. After `HOLD_MS` the read returns anyway, and the remaining runs are *exposed*: their writes, results and errors
+ * 1. A call that the stack shows to be part of such an action is refused.
+ * 2. Any other call does its work at once. It returns, or calls back, only when the runs that were under way at its
+ *    start have ended. So none of them gets its rows, and none waits for a turn or a commit that is held back.
+ * 3. After `HOLD_MS` the call returns anyway, and the remaining runs are *exposed*: their writes, results and errors
  *    are discarded.
- * 4. An exposed run that goes on in the very task in which the read returns has waited for it, and is rejected as in 1.
+ * 4. An exposed run that goes on in the very task in which the call returns has waited for it, and is rejected as in 1.
  *    Any other one may just be slow. It stays undecided, and its client sends it again.
- * 5. Reads wait for the whole of that next run. Otherwise a page that keeps reading would starve a slow action.
+ * 5. Calls wait for the whole of that next run. Otherwise a page that keeps reading would starve a slow action.
  */
 export function runConfined<T>(
   ring: Tabring,
   action: ConfinedAction,
   work: () => T,
 ): Promise<Awaited<T>> {
-  const known = readGuards.get(ring);
+  const known = guardians.get(ring);
   const runs = known instanceof ConfinedRuns ? known : new ConfinedRuns(ring);
-  readGuards.set(ring, runs);
+  guardians.set(ring, runs);
 
   return runs.run(action, work);
 }
 
 /** The confined actions that are running in one ring. */
-class ConfinedRuns implements ReadGuard {
+class ConfinedRuns {
   readonly #ring: Tabring;
   readonly #scope: Scope;
   readonly #runs = new Set<Run>();
   /** The ids of the actions whose last run was exposed, oldest first. */
-  readonly #exposed = new Set<string>();
+  readonly #exposed = new Map<string, true>();
 
   constructor(ring: Tabring) {
     this.#ring = ring;
@@ -80,7 +81,7 @@ class ConfinedRuns implements ReadGuard {
       run.ended.reach();
     };
     this.#runs.add(run);
-    // A function that hangs must not delay reads after its transaction has timed out.
+    // A function that hangs must not delay calls after its transaction has timed out.
     void run.tx.attempt?.ended.then(end);
 
     try {
@@ -91,38 +92,114 @@ class ConfinedRuns implements ReadGuard {
     }
   }
 
-  guard<T>(name: string | undefined, read: () => Promise<T>): Promise<T> {
-    const suspects = [...this.#runs].filter(run => run.confinement.hasGroups(name));
-    if (suspects.length === 0) return read();
-    if (this.#scope.isAround) return Promise.reject(outsideRead(name));
+  begin(): CallGuard | undefined {
+    if (this.#runs.size === 0) return undefined;
 
-    return this.#hold(suspects, name, read());
+    return new SuspectCall([...this.#runs], {
+      environment: this.#ring.environment,
+      isOfAction: this.#scope.isAround,
+      onExposed: ({ id }) => remember(this.#exposed, id, true, EXPOSED_COUNT_MAX),
+    });
+  }
+}
+
+interface CallTerms {
+  readonly environment: Environment;
+  /** Whether the stack has shown that a confined action makes the call. */
+  readonly isOfAction: boolean;
+  onExposed(run: Run): void;
+}
+
+/** A call that has begun while confined actions were running. Any of them may have made it. */
+class SuspectCall implements CallGuard {
+  readonly #terms: CallTerms;
+  /** The runs that were under way at its start, and have not ended. */
+  readonly #runs: Set<Run>;
+  /** The runs that must not get its outcome, each with a collection that is the reason. */
+  readonly #suspects = new Map<Run, string | undefined>();
+
+  constructor(runs: readonly Run[], terms: CallTerms) {
+    this.#terms = terms;
+    this.#runs = new Set(runs);
+
+    for (const run of runs) {
+      void run.ended.reached.then(() => {
+        this.#runs.delete(run);
+        this.#suspects.delete(run);
+      });
+    }
   }
 
-  async #hold<T>(suspects: Run[], name: string | undefined, reading: Promise<T>): Promise<T> {
-    const { environment } = this.#ring;
-    const running = (): Run[] => suspects.filter(run => this.#runs.has(run));
-    const result = await reading;
+  note(name: string | undefined): void {
+    for (const run of this.#runsWithGroupsIn(name)) this.#suspects.set(run, name);
+  }
 
-    const waitFor = ({ ended, isRepeated }: Run): Promise<unknown> =>
-      isRepeated ? ended.reached : within(environment, ended.reached, HOLD_MS);
-    await Promise.all(running().flatMap(run => (run.isExposed ? [] : waitFor(run))));
-    if (running().length === 0) return result;
+  use(name: string | undefined): void {
+    if (this.#terms.isOfAction && this.#runsWithGroupsIn(name).length > 0) throw outsideCall(name);
 
-    // In a task of its own, nothing but this result can wake a run.
-    await sleep(environment, 0);
-    for (const run of running()) {
-      this.#noteExposed(run);
-      void run.expose(name);
+    this.note(name);
+  }
+
+  async run<T>(names: readonly (string | undefined)[], call: () => Promise<T>): Promise<T> {
+    for (const name of names) this.use(name);
+
+    let result: T;
+    try {
+      result = await call();
+    } catch (error) {
+      // An error may quote rows. One that only ends the caller's wait does not, and must be on time.
+      if (!GIVING_UP.has(codeOf(error))) await this.#hold();
+      throw error;
     }
+
+    await this.#hold();
     return result;
   }
 
-  #noteExposed({ id }: Run): void {
-    this.#exposed.add(id);
+  relay<Args extends unknown[]>(
+    callback: (...args: Args) => void,
+    isActive: () => boolean,
+  ): (...args: Args) => void {
+    const tell = guarded(this.#terms.environment, callback);
+    const waiting: Args[] = [];
+    const flush = async (): Promise<void> => {
+      // A call that is added during the wait may have rows of a further collection, so it gets a wait of its own.
+      while (waiting.length > 0) {
+        const due = [...waiting];
+        await this.#hold();
 
-    const [oldest = id] = this.#exposed;
-    if (this.#exposed.size > EXPOSED_COUNT_MAX) this.#exposed.delete(oldest);
+        for (const args of due) if (isActive()) tell(...args);
+        waiting.splice(0, due.length);
+      }
+    };
+
+    return (...args) => {
+      if (waiting.length === 0 && this.#suspects.size === 0) return callback(...args);
+
+      waiting.push(args);
+      if (waiting.length === 1) void flush();
+    };
+  }
+
+  #runsWithGroupsIn(name: string | undefined): Run[] {
+    return [...this.#runs].filter(run => run.confinement.hasGroups(name));
+  }
+
+  /** Resolves when the outcome may be passed on: each suspect has ended, or is exposed. */
+  async #hold(): Promise<void> {
+    const { environment, onExposed } = this.#terms;
+    const waitFor = ({ ended, isRepeated }: Run): Promise<unknown> =>
+      isRepeated ? ended.reached : within(environment, ended.reached, HOLD_MS);
+
+    await Promise.all([...this.#suspects.keys()].filter(run => !run.isExposed).map(waitFor));
+    if (this.#suspects.size === 0) return;
+
+    // In a task of its own, nothing but this outcome can wake a run.
+    await sleep(environment, 0);
+    for (const [run, name] of this.#suspects) {
+      onExposed(run);
+      void run.expose(name);
+    }
   }
 }
 
@@ -136,7 +213,7 @@ class Run {
   readonly ended = new Deferred<void>();
   /** What the run ends with, whatever its function does. */
   #failure: Error | null = null;
-  /** The refusal of the read that is returning in this task. */
+  /** The refusal of the call that is returning in this task. */
   #refusal: Error | null = null;
 
   constructor({ id, tx, confinement }: ConfinedAction, isRepeated: boolean) {
@@ -155,18 +232,18 @@ class Run {
     return this.confinement.filter(context, rows);
   };
 
-  /** A read that this run may have begun returns now. */
+  /** A call that this run may have begun returns now. */
   async expose(name: string | undefined): Promise<void> {
     this.#failure ??= new AccessError(
       'unreachable',
-      `an action is repeated, because it was still running ${HOLD_MS} ms after a read of ${name ?? 'the history'} without in(tx), which may be its own`,
+      `an action is repeated, because it was still running ${HOLD_MS} ms after a use of ${name ?? 'rows'} without in(tx), which may be its own`,
     );
     // The reason of an `abort` would replace that failure, and could quote the rows.
     this.tx.abort = reason => {
       throw reason;
     };
 
-    this.#refusal = outsideRead(name);
+    this.#refusal = outsideCall(name);
     for (let count = 0; count < REACTION_TICK_COUNT; count++) await Promise.resolve();
     this.#refusal = null;
   }
@@ -182,10 +259,10 @@ class Run {
   }
 }
 
-function outsideRead(name: string | undefined): CollectionError {
+function outsideCall(name: string | undefined): CollectionError {
   const advice = name === undefined ? '' : `use ${name}.in(tx), or `;
   return new CollectionError(
     'invalid-argument',
-    `an action with a group has read ${name ?? 'the history'} outside its transaction, where the rows of other groups are not hidden: ${advice}give its rule reads: 'all' and check the groups in the action`,
+    `an action with a group has used ${name ?? 'rows'} outside its transaction, where the rows of other groups are not hidden: ${advice}give its rule reads: 'all' and check the groups in the action`,
   );
 }

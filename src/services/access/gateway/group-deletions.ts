@@ -1,7 +1,12 @@
 import type { Tabring } from '../../../index.ts';
 import type { Reporter } from '../../../kit/listeners.ts';
 import type { Wait } from '../../../kit/waiting.ts';
-import { isTransient } from '../../collections/remote/gateway-side.ts';
+import {
+  bulkOptions,
+  isTransient,
+  readWhere,
+  ringOf,
+} from '../../collections/remote/gateway-side.ts';
 import { Rounds } from '../rounds.ts';
 import type { Authority } from './authority.ts';
 import { namesOf, readAll, type Root } from './records.ts';
@@ -85,10 +90,13 @@ export class GroupDeletions {
   async #clear(group: string, signal: AbortSignal): Promise<void> {
     await this.#endMemberships(group, { signal });
     const errors: unknown[] = [];
-    for (const { collection, group: field } of this.#parts.rules.childrenFirst()) {
+    for (const { context, group: field } of this.#parts.rules.childrenFirst()) {
       if (field === undefined) continue;
-      const rows = collection.where({ [field]: group }, { scan: true });
-      await rows.delete({ signal }).catch((error: unknown) => errors.push(error));
+
+      // Not the collection's public call, which would wait for running actions, and have slow ones repeated.
+      await ringOf(context)
+        .deleteRows(readWhere({ [field]: group }, true), bulkOptions({ signal }))
+        .catch((error: unknown) => errors.push(error));
     }
     if (errors.length > 0) throw errors[0];
   }

@@ -4,7 +4,12 @@ import { codeOf } from '../../../kit/errors.ts';
 import { guarded } from '../../../kit/listeners.ts';
 import { onLogout } from '../../../kit/logout.ts';
 import { outboxFlushes } from '../../../kit/outboxes.ts';
-import { asService, reportOutsideWrite } from '../../../kit/transactions.ts';
+import {
+  asService,
+  guardCall,
+  guardObserver,
+  reportOutsideWrite,
+} from '../../../kit/transactions.ts';
 import {
   waitOf,
   withSignals,
@@ -18,7 +23,6 @@ import { remoteOf } from '../local/remote.ts';
 import { checks, CollectionError, invalid } from '../model/errors.ts';
 import { contexts, type RowContext } from '../support/backend.ts';
 import { environmentOf } from '../support/environment.ts';
-import { guardRead } from '../support/read-guards.ts';
 import { historians } from '../support/row-changes.ts';
 import { leftSignal, pagesOf, type StoreTransaction } from '../support/store.ts';
 import { readDropped } from './dropped.ts';
@@ -102,7 +106,7 @@ export class History<Change extends HistoryChange = HistoryChange> extends Resou
    * waits for this browser's pending edits.
    */
   page(options: HistoryPageOptions = {}): Promise<HistoryPage<Change>> {
-    return guardRead({ store: this.#ring }, () => this.#readPage(options));
+    return guardCall({ store: this.#ring }, () => this.#readPage(options));
   }
 
   async #readPage(options: HistoryPageOptions): Promise<HistoryPage<Change>> {
@@ -142,12 +146,13 @@ export class History<Change extends HistoryChange = HistoryChange> extends Resou
     const selection = checkSelection(checks.object('options', options));
     const environment = options.onError ? environmentOf(store, options) : this.#environment;
     const stopped = new AbortController();
-    void withSignals([stopped.signal, this.#closed.signal, leftSignal(store)], signal =>
-      follow(
-        { store, environment, signal, ...selection },
-        guarded(environment, observer as (page: HistoryPage) => void),
-      ),
+    const ends = [stopped.signal, this.#closed.signal, leftSignal(store)];
+    const tell = guardObserver(
+      { store },
+      guarded(environment, observer as (page: HistoryPage) => void),
+      () => !ends.some(end => end?.aborted),
     );
+    void withSignals(ends, signal => follow({ store, environment, signal, ...selection }, tell));
     const stopLogout = onLogout(store, error => {
       if (options.onError) environment.reportError(error);
     });
@@ -173,7 +178,9 @@ export class History<Change extends HistoryChange = HistoryChange> extends Resou
     const call = this.#checkCall(options);
     checkId('id', 'the id of an entry', id);
     const ports = { ring: this.#ring, context: this.#context, recorder: this.#recorder };
-    return trackWrite(this.#ring, new Revert(ports, id, call).run());
+    const revert = (): Promise<boolean> =>
+      trackWrite(this.#ring, new Revert(ports, id, call).run());
+    return guardCall({ store: this.#ring }, revert);
   }
 
   /**

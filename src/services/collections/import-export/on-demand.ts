@@ -1,9 +1,8 @@
 import { imported } from '../../../kit/errors.ts';
-import { reportOutsideWrite } from '../../../kit/transactions.ts';
+import { guardCall, reportOutsideWrite } from '../../../kit/transactions.ts';
 import { trackWrite } from '../../../kit/writes.ts';
 import type { Collection } from '../collection.ts';
 import { contexts, environmentOfCollection } from '../support/backend.ts';
-import { guardRead } from '../support/read-guards.ts';
 import type { ExportFileOptions, FileContent, ImportFileOptions } from './options.ts';
 
 /**
@@ -47,5 +46,5 @@ export async function exportFile<Row, Input>(
     return exportRows(own, options);
   };
   const context = contexts.get(source);
-  return context ? guardRead(context, read) : read();
+  return context ? guardCall(context, read) : read();
 }

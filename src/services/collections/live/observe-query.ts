@@ -3,6 +3,7 @@ import { guarded } from '../../../kit/listeners.ts';
 import { logoutOf, onLogout } from '../../../kit/logout.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import { isSameValue } from '../../../kit/same-value.ts';
+import { guardObserver } from '../../../kit/transactions.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import { copyOf } from '../local/offline/copy/local-rows.ts';
 import { remoteOf } from '../local/remote.ts';
@@ -49,13 +50,16 @@ export function observeQuery(
   rowOrderOf(context, query); // Throws if no index serves the query.
   if (signal?.aborted) return () => {};
 
+  // Neither a writer nor another view must see an error of the observer.
+  const isActive = (): boolean => reads.listeners.size > 0;
+  const tell = guardObserver(context, guarded(environment, observer), isActive);
+  const onError = options.onError ?? (error => environment.reportError(error));
+  const fail = guardObserver(context, guarded(environment, onError), isActive);
+
   const ring = asRing(store);
   const stopLogout = options.onLogout && onLogout(ring, guarded(environment, options.onLogout));
   if (stopLogout && logoutOf(ring)) return stopLogout;
 
-  // Neither a writer nor another view must see an error of the observer.
-  const tell = guarded(environment, observer);
-  const fail = guarded(environment, options.onError ?? (error => environment.reportError(error)));
   const reads = new LiveReads(store, {
     localFirst,
     isOptimistic: optimistic,
@@ -86,7 +90,7 @@ export function observeQuery(
       if (!isTold || isNewCut) {
         tell(ownCopies(rows, copies), { hasMore: end !== null, pending, isLocal });
       }
-      if (isNewCut && reads.listeners.size > 0) fail(tooLarge(context, outcome.page));
+      if (isNewCut && isActive()) fail(tooLarge(context, outcome.page));
     }
     if (!isNewError) return;
     // A view shows the error until it is told rows again, and an observer hears when the rows are allowed again.
@@ -111,14 +115,14 @@ export function observeQuery(
       if (page) reads.suggest(read, page);
     },
     (error: unknown) => {
-      if (reads.listeners.size > 0) fail(error);
+      if (isActive()) fail(error);
     },
   );
   // Later, because it may have fired, and the caller is not ready for a call yet.
   const stopClearing = onAbort(remoteOf(store)?.forgotten, () => {
     reads.stop();
     inMicrotask(() => {
-      if (reads.listeners.size > 0) tell([], { hasMore: false, pending: NONE, isLocal: false });
+      if (isActive()) tell([], { hasMore: false, pending: NONE, isLocal: false });
     });
   });
   const end = (): void => {

@@ -1,4 +1,5 @@
 import { logoutOf } from '../../../kit/logout.ts';
+import { beginCall } from '../../../kit/transactions.ts';
 import { copyOf } from '../local/offline/copy/local-rows.ts';
 import { loadedEngine } from '../local/offline/on-demand.ts';
 import { PendingView } from '../local/pending-writes.ts';
@@ -47,6 +48,9 @@ export function peekRows(
 ): RowPage | undefined {
   if (remoteOf(context.store)?.forgotten.aborted) return undefined;
   if (logoutOf(asRing(context.store))) return undefined;
+  // A gateway's action may be the caller, and these rows cannot be delayed. The view's observer gets them.
+  if (beginCall(context.store)) return undefined;
+
   try {
     const order = rowOrderOf(context, query);
     const window = { size: readListSize(size) };

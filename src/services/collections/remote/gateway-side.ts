@@ -18,7 +18,7 @@ export { meets } from '../model/queries/row-order.ts';
 export { historians, recordChanges, type RowChange } from '../support/row-changes.ts';
 export { readAhead, ringQuery, untrustedStep } from './ring-rows.ts';
 export { applyStep, stepFilters, withFilter, type RowsFilter } from '../support/row-steps.ts';
-export { readGuards, type ReadGuard } from '../support/read-guards.ts';
+export { bulkOptions } from '../support/store.ts';
 export { within } from '../support/waiting.ts';
 export { cascadeOnlyAsDeclared } from '../ring/constraints/deletion.ts';
 export { checkReadable, fieldsOf, fieldsOfQuery } from '../model/schema/versions.ts';

@@ -1,8 +1,9 @@
 import type { Value } from '../../../index.ts';
 import { imported } from '../../../kit/errors.ts';
+import { groupBy } from '../../../kit/lists.ts';
+import { beginCall } from '../../../kit/transactions.ts';
 import { invalid } from '../model/errors.ts';
 import { contexts, environmentOfCollection } from '../support/backend.ts';
-import { guardRead } from '../support/read-guards.ts';
 
 /**
  * Runs a `SELECT` over the copies of its collections in this tab, and resolves to the rows that SQLite would return.
@@ -37,8 +38,12 @@ export async function sql<Row extends object = Record<string, Value>>(
     );
     return await runQuery(strings, copies);
   };
-  const guarded = values
-    .flatMap(value => contexts.get(value as object) ?? [])
-    .reduce((read, context) => () => guardRead(context, read), run);
+
+  // One guard for each ring, so that the waits for its tables do not add up.
+  const tables = values.flatMap(value => contexts.get(value as object) ?? []);
+  const guarded = [...groupBy(tables, ({ store }) => store)].reduce((read, [store, own]) => {
+    const names = own.map(({ name }) => name);
+    return () => beginCall(store)?.run(names, read) ?? read();
+  }, run);
   return (await guarded()) as Row[];
 }

@@ -1,4 +1,5 @@
 import { kindOf } from '../../../kit/checks.ts';
+import { transactionGuards } from '../../../kit/transactions.ts';
 import { CollectionError, invalid } from '../model/errors.ts';
 import type { NewRow, RowId, StoredRow } from '../model/index-entry.ts';
 import { checkId } from '../model/schema/row-validator.ts';
@@ -135,6 +136,8 @@ export function useIn(context: RowContext, tx: StoreTransaction): Use<Transactio
     );
   return async work => {
     if (tx instanceof Draft) return await work(filtered(tx.rowsOf(context)));
+
+    transactionGuards.get(tx)?.use(context.name);
 
     const delay = delays.get(tx);
     if (delay) await delay;

@@ -7,10 +7,13 @@ import {
   actions,
   collection,
   exportFile,
+  live,
+  RowsSource,
   sql,
   type Collection,
   type PartitionStore,
 } from '../../../../src/services/collections/index.ts';
+import { history } from '../../../../src/services/collections/history/index.ts';
 import { codeOf } from '../../../support/errors.ts';
 import { allowWarning } from '../../../support/warnings.ts';
 import { Club, type Post, type ServeChoices } from '../club.ts';
@@ -102,11 +105,47 @@ describe('an action with a group that reads without in(tx)', () => {
     sql: bills => sql`SELECT * FROM ${bills}`,
     exportFile: bills => exportFile(bills, { format: 'csv' }),
     reopened: (_, ring) => collection<Bill>(ring, 'bills').get('secret'),
+    observe: bills => first(tell => bills.where({}).observe(tell)),
+    observeSearch: bills => first(tell => bills.observeSearch('4711', tell)),
+    live: (bills, ring) =>
+      first(tell =>
+        live(ring, tx => bills.in(tx).get('secret')).subscribe(state => {
+          if (!state.isLoading) tell(state.value);
+        }),
+      ),
+    transaction: (bills, ring) => ring.transaction(tx => bills.in(tx).get('secret')),
+    commit: (bills, ring) =>
+      (ring as Tabring).commit(tx => bills.in(tx).where({}).all(), { outside: true }),
+    captured: async (bills, ring) => {
+      let found: unknown;
+      await ring.transaction(async tx => void (found = await bills.in(tx).get('secret')));
+      return found;
+    },
+    thrown: (bills, ring) =>
+      ring.transaction(async tx => {
+        throw new Refusal((await bills.in(tx).get('secret'))!.who!);
+      }),
   };
+
+  const raise = (bill: Bill): Bill => ({ ...bill, day: (bill.day ?? 0) + 1 });
+
+  /** The first value of a subscription. */
+  async function first(subscribe: (tell: (value: unknown) => void) => () => void) {
+    const told = new Deferred<unknown>();
+    const stop = subscribe(value => told.reach(value));
+    return await told.reached.finally(stop);
+  }
 
   /** No engine can tell which code has made a call in a timer. Firefox and Safari cannot after any `await`. */
   const untraced = <T>({ environment }: Tabring, read: () => Promise<T>): Promise<T> =>
-    new Promise((resolve, reject) => environment.after(0, () => void read().then(resolve, reject)));
+    new Promise((resolve, reject) =>
+      environment.after(0, () => void Promise.try(read).then(resolve, reject)),
+    );
+
+  interface Guest {
+    readonly call: (id: string) => Promise<unknown>;
+    readonly bills: Collection<Bill>;
+  }
 
   /** Ann's action runs `work` at a gateway that has a bill of another group. */
   function story(
@@ -115,6 +154,7 @@ describe('an action with a group that reads without in(tx)', () => {
       call: (id: string) => Promise<unknown>,
       bills: Collection<Bill>,
       post: Post,
+      admit: () => Promise<Guest>,
     ) => Promise<void>,
   ): Promise<void> {
     const openWith = (store: PartitionStore) => {
@@ -148,11 +188,14 @@ describe('an action with a group that reads without in(tx)', () => {
           await post.gateway.groups.create(),
         ];
         await bills.insert({ id: 'secret', home: other.id, who: '4711' });
-        const ann = await club.admit('reader');
-        await join(post, own.id, ann, 'writer');
-        const { peek } = openWith(ann.client);
+        const admit = async (): Promise<Guest> => {
+          const guest = await club.admit('reader');
+          await join(post, own.id, guest, 'writer');
+          const { peek, bills: seen } = openWith(guest.client);
+          return { call: id => peek({ home: own.id, id }).committed, bills: seen };
+        };
 
-        await test(id => peek({ home: own.id, id }).committed, bills, post);
+        await test((await admit()).call, bills, post, admit);
       },
       { rules },
     );
@@ -174,6 +217,61 @@ describe('an action with a group that reads without in(tx)', () => {
         },
       ));
   }
+
+  const OTHERS: Record<string, Read> = {
+    update: bills => bills.update('secret', { day: 1 }),
+    'the error of an update': bills =>
+      bills.update('secret', row => Promise.reject(new Refusal(row.who!))),
+    'a deletion of many rows': bills => bills.where({ id: 'secret' }).delete(),
+    'another action': (bills, ring) =>
+      actions(ring, 'other', { find: tx => bills.in(tx).get('secret') }).find().committed,
+    "the history's observer": async (bills, ring) => {
+      await using log = history(ring as Tabring, { of: [bills] });
+      return await first(tell => log.observe(tell));
+    },
+    "the ring's conflicts": (_, ring) => (ring as Tabring).conflicts(),
+    "the observer of the ring's conflicts": (_, ring) =>
+      first(tell => (ring as Tabring).observeConflicts(tell)),
+  };
+
+  for (const [name, call] of Object.entries(OTHERS)) {
+    it(`is rejected for ${name} in a timer`, () =>
+      story(
+        (_, __, bills, ring) => untraced(ring, () => call(bills, ring)),
+        async (peek, bills, { errors }) => {
+          expect(await codeOf(peek('copy'))).to.equal('invalid-argument');
+          expect(String(errors.splice(0))).to.include('outside its transaction');
+          expect(await bills.get('copy')).to.equal(undefined);
+        },
+      ));
+  }
+
+  it("gets no rows that the page's views have in memory", () =>
+    story(
+      async (_, __, bills) => new RowsSource(bills.where({})).state.rows,
+      async (call, bills) => {
+        const shown = new Deferred<void>();
+        const stop = new RowsSource(bills.where({})).listen(() => shown.reach());
+        await shown.reached;
+
+        expect(await call('copy')).to.include({ who: '[]' });
+        expect(new RowsSource(bills.where({})).state.rows).to.not.deep.equal([]);
+        stop();
+      },
+    ));
+
+  it('may use a collection without groups in any way', () =>
+    story(
+      async (_, __, ___, ring) => {
+        const rates = collection(ring, 'rates');
+        await untraced(ring, () => rates.put({ id: 'tax' }));
+        return [
+          await ring.transaction(tx => rates.in(tx).where({}).count()),
+          await first(tell => rates.where({}).observe(tell)),
+        ];
+      },
+      async call => void expect(await call('copy')).to.include({ who: '[1,[{"id":"tax"}]]' }),
+    ));
 
   it('cannot quote the rows in a refusal', () =>
     story(
@@ -214,6 +312,80 @@ describe('an action with a group that reads without in(tx)', () => {
       },
     );
   });
+
+  it("delays neither the page's commits, nor its other transactions and subscriptions, nor the gateway", () => {
+    const [begun, mayEnd] = [new Deferred<void>(), new Deferred<void>()];
+    const runs: string[] = [];
+    return story(
+      async (_, id) => {
+        runs.push(id);
+        if (id !== 'slow') return 'done';
+        begun.reach();
+        await mayEnd.reached;
+        return 'done';
+      },
+      async (call, bills, { ring, gateway }, admit) => {
+        const bob = await admit();
+        const gone = await gateway.groups.create();
+        await bills.insert({ id: 'gone', home: gone.id });
+        const changed = new Deferred<void>();
+        const stop = bills.where({}).observe(rows => {
+          const isSeen = rows.every(({ id, day }) => id !== 'gone' && (id !== 'secret' || day));
+          if (isSeen) changed.reach();
+        });
+        const committed = call('slow');
+        await begun.reached;
+        const beganMs = ring.environment.now();
+
+        const told: string[] = [];
+        const updated = ring.transaction(tx => bills.in(tx).update('secret', { day: 1 }));
+        const observed = first(tell => bills.where({ id: 'secret' }).observe(tell));
+        const stopEarly = bills.where({}).observe(() => told.push('after its end'));
+        await ring.transaction(tx => collection(ring, 'rates').in(tx).put({ id: 'tax' }));
+        await gateway.groups.delete(gone.id);
+        await changed.reached;
+        expect(await bob.call('quick')).to.include({ who: '"done"' });
+        expect(await bob.bills.where({}).count()).to.equal(1);
+        expect(await first(tell => bob.bills.where({}).observe(tell))).to.have.length(1);
+        expect(ring.environment.now() - beganMs).to.be.below(2_000);
+
+        stopEarly();
+        await sleep(ring.environment, 1_000);
+        const endedMs = ring.environment.now();
+        mayEnd.reach();
+        expect(await updated).to.include({ who: '4711', day: 1 });
+        expect(await observed).to.have.length(1);
+        expect(ring.environment.now() - endedMs).to.be.below(100);
+        expect(await committed).to.include({ who: '"done"' });
+        expect(runs).to.deep.equal(['slow', 'quick']);
+        expect(told).to.deep.equal([]);
+        stop();
+      },
+    );
+  });
+
+  it("commits beside the page's transactions on the same row, none of which waits long", () =>
+    story(
+      async (tx, id, bills, { environment }) => {
+        if (id === 'count') return 'first';
+        await bills.in(tx).update('count', raise);
+        await sleep(environment, 50);
+        return 'raised';
+      },
+      async (call, bills, { ring }) => {
+        await call('count');
+        const calls = Promise.all(['a', 'b', 'c', 'd', 'e'].map(call));
+        for (let count = 0; count < 20; count++) {
+          const beganMs = ring.environment.now();
+          await ring.transaction(tx => bills.in(tx).update('count', raise));
+          expect(ring.environment.now() - beganMs).to.be.below(1_000);
+          await sleep(ring.environment, 20);
+        }
+
+        await calls;
+        expect(await bills.get('count')).to.include({ day: 25 });
+      },
+    ));
 
   it('commits a slow one in its second run, although the page keeps reading', () => {
     let runCount = 0;

@@ -1,5 +1,5 @@
 import { kindOf } from '../../../../kit/checks.ts';
-import { reportOutsideWrite } from '../../../../kit/transactions.ts';
+import { beginCall, reportOutsideWrite } from '../../../../kit/transactions.ts';
 import { trackWrite } from '../../../../kit/writes.ts';
 import { checks, invalid } from '../../model/errors.ts';
 import { copyInput } from '../../model/input.ts';
@@ -111,9 +111,18 @@ export function actions<
       await outcome;
       endHandling?.();
     };
-    const commit = noticed(outcome, () => void handle().catch(() => {})); // The caller gets that error.
+
+    // The action may read any collection, and so may its first run, whose error rejects `saved`.
+    const guard = beginCall(ring);
+    const guarded = <T>(promise: Promise<T>): Promise<T> =>
+      guard?.run([undefined], () => promise) ?? promise;
+    const saving = ticket.then(({ saved }) => saved);
+    const commit = noticed(guarded(outcome), () => void handle().catch(() => {})); // The caller gets that error.
     const result: ActionCall = {
-      saved: ticket.then(({ saved }) => saved).then(() => {}),
+      saved: saving.then(
+        () => {},
+        () => guarded(saving).then(() => {}),
+      ),
       get committed() {
         result.saved.catch(() => {}); // This caller gets the same error here.
         return commit;
