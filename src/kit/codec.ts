@@ -3,6 +3,7 @@ export {
   decodeEnvelope,
   DEPTH_MAX,
   encode,
+  ENCODED_BYTES_MAX,
   encodeEnvelope,
   ENVELOPE_DEPTH_MAX,
   isValue,

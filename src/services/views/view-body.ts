@@ -1,5 +1,11 @@
 import { isRecord, kindOf } from '../../kit/checks.ts';
-import { decode, encodeEnvelope, ENVELOPE_DEPTH_MAX, prescan } from '../../kit/codec.ts';
+import {
+  decode,
+  ENCODED_BYTES_MAX,
+  encodeEnvelope,
+  ENVELOPE_DEPTH_MAX,
+  prescan,
+} from '../../kit/codec.ts';
 import { whyUnstorable } from '../../kit/storable.ts';
 import type { StoredRow } from '../collections/remote/view-side.ts';
 import { ReadLinkError } from './errors.ts';
@@ -10,13 +16,11 @@ export const BODY_BYTES_MAX = 16 * 2 ** 20;
 /** Each field name, value, row and list is a part. An empty list takes one byte here, and dozens in a reader's memory. */
 export const BODY_PART_COUNT_MAX = 2_000_000;
 
-/** The codec's limit for one text, one array of bytes, or one list. */
-const FIELD_BYTES_MAX = 2 * 2 ** 20;
-
-/** In MessagePack, a long text and a long array of bytes begin with one of these, and then have their length in four bytes. */
-const LONG_FIELD_HEADS = [0xdb, 0xc6];
-
-const SHAPE = { depthMax: ENVELOPE_DEPTH_MAX, partCountMax: BODY_PART_COUNT_MAX };
+const SHAPE = {
+  depthMax: ENVELOPE_DEPTH_MAX,
+  partCountMax: BODY_PART_COUNT_MAX,
+  fieldBytesMax: ENCODED_BYTES_MAX,
+};
 const FILE_KEY = /^[\da-f]{64}$/;
 
 /** What a view shows. */
@@ -67,27 +71,13 @@ export function encodeBody(body: Body): Uint8Array {
   return encodeEnvelope(body);
 }
 
-/** Whether readers accept what `encodeBody` has made. It decodes the body only if a field may be too long. */
+/** Whether readers accept what `encodeBody` has made. It decodes nothing. */
 export function isWithinLimits(bytes: Uint8Array): boolean {
   // Each part takes a byte.
-  if (bytes.length <= Math.min(BODY_PART_COUNT_MAX, FIELD_BYTES_MAX)) return true;
-  if (mayHaveLongField(bytes)) return parseBody(bytes) !== null;
+  if (bytes.length <= Math.min(BODY_PART_COUNT_MAX, ENCODED_BYTES_MAX)) return true;
 
   // The first byte is the codec's version.
   return bytes.length <= BODY_BYTES_MAX && prescan(bytes.subarray(1), SHAPE) !== 'malformed';
-}
-
-/** The content of a field can look like such a head, too. */
-function mayHaveLongField(bytes: Uint8Array): boolean {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  const starts = bytes.subarray(0, -FIELD_BYTES_MAX);
-  for (const head of LONG_FIELD_HEADS) {
-    for (let at = starts.indexOf(head); at >= 0; at = starts.indexOf(head, at + 1)) {
-      const length = view.getUint32(at + 1);
-      if (length > FIELD_BYTES_MAX && length < bytes.length - at) return true;
-    }
-  }
-  return false;
 }
 
 /** Null for anything but a body within the limits. Never throws. */

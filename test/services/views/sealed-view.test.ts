@@ -137,7 +137,7 @@ describe('a sealed view', () => {
     }
   });
 
-  it('is decoded by its publisher only if a field seems too long', () => {
+  it('is not decoded by its publisher, even if a field looks like the head of a long one', () => {
     const rows = Array.from({ length: 3_000 }, (_, id) => ({ id, text: 'x'.repeat(1_000) }));
     const likeHead = { id: -1, bytes: Uint8Array.of(0xc6, 0, 0x20, 0, 1) };
     const original = Object.getOwnPropertyDescriptor(Decoder.prototype, 'decode')!;
@@ -148,11 +148,9 @@ describe('a sealed view', () => {
     };
 
     try {
-      expect(isWithinLimits(encodeBody({ tables: { rows }, files: {} }))).to.equal(true);
-      expect(count).to.equal(0);
       const body = encodeBody({ tables: { rows: [likeHead, ...rows] }, files: {} });
       expect(isWithinLimits(body)).to.equal(true);
-      expect(count).to.equal(1);
+      expect(count).to.equal(0);
     } finally {
       Object.defineProperty(Decoder.prototype, 'decode', original);
     }
