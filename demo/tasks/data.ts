@@ -106,22 +106,33 @@ async function findPlace({ cards }: Data, list: string, id: string, to = Infinit
   return generateKeyBetween(before, after);
 }
 
-export async function addCard(data: Data, list: string, title: string) {
-  const id = newId();
-  const place = await findPlace(data, list, id);
-  await data.undo.action(data.edits.addCard({ id, list, place, title }));
+/** Settles when the last card that was added or moved is in the local rows. */
+let lastPlacing: Promise<unknown> = Promise.resolve();
+
+/**
+ * Cards get their places in turn. Otherwise two that are added quickly would share one, and a move of a held key would take
+ * the move before it for another person's.
+ */
+function inTurn(place: () => Promise<void>): Promise<void> {
+  const placing = lastPlacing.then(place);
+  lastPlacing = Promise.allSettled([placing]);
+  return placing;
+}
+
+export function addCard(data: Data, list: string, title: string): Promise<void> {
+  return inTurn(async () => {
+    const id = newId();
+    const place = await findPlace(data, list, id);
+    await data.undo.action(data.edits.addCard({ id, list, place, title }));
+  });
 }
 
 export async function renameCard({ edits, undo }: Data, id: string, title: string, seen: string) {
   if (title !== seen) await undo.action(edits.renameCard({ id, title, seen }));
 }
 
-/** Settles when the last move is in the local rows. */
-let lastMove: Promise<unknown> = Promise.resolve();
-
-/** Moves take turns. Otherwise one of a held key would take the move before it for another person's. */
 export function moveCard(data: Data, id: string, list: string, to?: number): Promise<void> {
-  const move = lastMove.then(async () => {
+  return inTurn(async () => {
     const card = await data.cards.get(id, OPTIMISTIC);
     if (!card) return; // Something else was dropped on the list.
 
@@ -129,8 +140,6 @@ export function moveCard(data: Data, id: string, list: string, to?: number): Pro
     const seen = { list: card.list, place: card.place };
     await data.undo.action(data.edits.moveCard({ ...card, list, place, seen }));
   });
-  lastMove = Promise.allSettled([move]);
-  return move;
 }
 
 export async function deleteCard({ edits, undo }: Data, shown: Contents) {

@@ -44,6 +44,17 @@ async function addCard(tab: Tab, list: keyof Lists, title: string): Promise<void
   await card(tab, title).waitFor();
 }
 
+/** Submits all titles before the first card is saved. */
+async function addCardsAtOnce({ page }: Tab, list: keyof Lists, titles: string[]): Promise<void> {
+  const field = page.getByRole('region', { name: list }).getByLabel('New card');
+  await field.evaluate((input: HTMLInputElement, all) => {
+    for (const title of all) {
+      input.value = title;
+      input.form!.requestSubmit();
+    }
+  }, titles);
+}
+
 async function move(tab: Tab, title: string, list: keyof Lists): Promise<void> {
   await card(tab, title).getByLabel(`Move to ${list}`).click();
   await tab.page.getByRole('region', { name: list }).getByLabel(title).waitFor();
@@ -81,7 +92,8 @@ describe('two people who edit the task board on different days', () => {
       const [ann, bob] = [new Person(lab), new Person(lab)];
 
       const first = await ann.arrive();
-      for (const title of ['Paint', 'Sweep', 'Cook']) await addCard(first, 'To do', title);
+      await addCardsAtOnce(first, 'To do', ['Paint', 'Sweep', 'Cook']);
+      await card(first, 'Cook').waitFor();
       const together = [first, await bob.arrive()];
       for (const tab of together) {
         await untilBoard(tab, { 'To do': ['Paint', 'Sweep', 'Cook'], Doing: [], Done: [] });
