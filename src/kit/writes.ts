@@ -17,9 +17,10 @@ export {
   type Unsent,
 } from '../api/lifecycle/open-writes.ts';
 export {
-  hasHeldEdits,
+  findHeldWork,
   holdEdits,
-  keptPrefixesOf,
+  notePrefixesOf,
+  notesOf,
   saveHeldEdits,
   type EditOwner,
 } from '../runtime/store/held-edits.ts';

@@ -1,5 +1,5 @@
 import { fromBase64, randomHex, toBase64 } from '../../kit/bytes.ts';
-import { keptPrefixesOf } from '../../kit/writes.ts';
+import { notePrefixesOf } from '../../kit/writes.ts';
 import { rowsOf, wasteOf, type DocumentRow } from './rows.ts';
 import { hasEnded, type Space } from './space.ts';
 
@@ -55,5 +55,5 @@ export async function saveKeptBatches(space: Space): Promise<void> {
 /** Null if nothing may be stored. That includes a store that has ended, because the user may have signed out. */
 function prefixesOf({ store, rows }: Space): { all: string; own: string } | null {
   if (store.storagePrefix === null || hasEnded(store)) return null;
-  return keptPrefixesOf(store, rows.name);
+  return notePrefixesOf(store, 'text', rows.name);
 }

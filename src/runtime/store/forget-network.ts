@@ -8,12 +8,12 @@ import { keyMemoryNameOf } from '../secrets/key-memory.ts';
 import { withinDeadline } from './deadline.ts';
 import { Deletions } from './deletions.ts';
 import { announceForget, forgetNameOf } from './forget-notice.ts';
-import { hasHeldEdits, saveHeldEdits } from './held-edits.ts';
+import { findHeldWork, notesOf, saveHeldEdits, type HeldKind } from './held-edits.ts';
 import { deleteLayerStorage, storagePrefixOf } from './layer-storage.ts';
 import { noteLogout } from './logouts.ts';
 import { dropKeeper, readMarkNote } from './mark-note.ts';
 import { holdersKey } from './named-holders.ts';
-import { countPendingActions, offlineNameOf } from './offline-store.ts';
+import { countOutbox, EMPTY_OUTBOX, offlineNameOf, type OutboxCounts } from './offline-store.ts';
 import { clearOutdatedNote } from './outdated-note.ts';
 import { clearFormer } from './own-store.ts';
 import { stateOfDatabase, storeError } from './peer-database.ts';
@@ -33,9 +33,15 @@ const BLOCKED_MS = 10_000;
 /** How long a call waits for the lock of `forget`. A tab that runs has usually finished by then. */
 const TURN_MS = 10_000;
 
+const REFUSALS: Record<HeldKind, string> = {
+  text: 'this browser has shared text that is not saved yet: open its document, or pass force: true to discard it',
+  files:
+    'this browser has the only copy of a file: keep the application open until the vault or another browser has it, free it, or pass force: true to discard it',
+};
+
 /**
  * Removes everything that this browser keeps of a network, after its open tabs have left. Rejects with `TabringError`
- * `store-failed`, or with `busy` if the outbox has pending or rejected actions, or a tab holds edits, and the call is not forced.
+ * `store-failed`, or with `busy` if only this browser has some edits, text or files, and the call is not forced.
  */
 export async function forgetNetwork(network: string, isForced: boolean): Promise<void> {
   if (isStorageRefused()) {
@@ -45,7 +51,7 @@ export async function forgetNetwork(network: string, isForced: boolean): Promise
 
   const locks = pageLocks();
   const forget = async (): Promise<void> => {
-    if (locks && !isForced) await checkOutbox(network);
+    if (locks && !isForced) await checkDispensable(network);
 
     const left = announceForget(network);
     // A page without Web Locks has no stores on disk.
@@ -122,29 +128,35 @@ async function hasLastingStore(network: string): Promise<boolean> {
   return states.some(state => state !== 'gone');
 }
 
-/** The number of pending actions. Rejects with `TabringError` `store-failed`. */
-export async function countUnsent(network: string, { withRejected = false } = {}): Promise<number> {
-  if (isStorageRefused() || !pageLocks()) return 0; // Such a page keeps no outbox on disk.
+/** Rejects with `TabringError` `store-failed`. */
+export async function countUnsent(network: string): Promise<OutboxCounts> {
+  if (isStorageRefused() || !pageLocks()) return EMPTY_OUTBOX; // Such a page keeps no outbox on disk.
   try {
-    return await withinDeadline('reading the outbox', countPendingActions(network, withRejected));
+    return await withinDeadline('reading the outbox', countOutbox(network));
   } catch (error) {
     throw storeError(error, 'the outbox cannot be read');
   }
 }
 
-async function checkOutbox(network: string): Promise<void> {
+/** The number of files and batches of text for which `forget` refuses, although they are no actions of the outbox. */
+export async function countHeld(network: string): Promise<number> {
+  const owner = { storagePrefix: storagePrefixOf(network) };
+  const { files } = await countUnsent(network);
+  return files + notesOf(owner, 'files').length + notesOf(owner, 'text').length;
+}
+
+async function checkDispensable(network: string): Promise<void> {
   const owner = { storagePrefix: storagePrefixOf(network) };
   await withinDeadline('saving the last edits', saveHeldEdits(owner));
-  if (await hasHeldEdits(owner)) {
-    const text =
-      'this browser has text that is not saved yet, or the only copy of a file: keep the application open until it is sent, or pass force: true to discard it';
+  const held = await findHeldWork(owner);
+
+  const { pending, rejected, files } = await countUnsent(network);
+  if (pending + rejected > 0) {
+    const text = `the outbox has pending or rejected actions (${pending + rejected}): wait until they are committed, dismiss the rejected ones, or pass force: true to discard them`;
     throw new TabringError('busy', text);
   }
 
-  const count = await countUnsent(network, { withRejected: true });
-  if (count === 0) return;
-  const text = `the outbox has pending or rejected actions (${count}): wait until they are committed, dismiss the rejected ones, or pass force: true to discard them`;
-  throw new TabringError('busy', text);
+  if (held !== null || files > 0) throw new TabringError('busy', REFUSALS[held ?? 'files']);
 }
 
 /** Whether the browser keeps nothing for this page, as in a sandboxed frame: then only rings in memory can exist. */

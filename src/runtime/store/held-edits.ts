@@ -3,7 +3,9 @@
  * file. A logout would destroy it, so it asks here first.
  *
  * A page has a shared Web Lock while it holds such work. So a logout in any tab can wait for it without a message, and a
- * suspended tab counts too.
+ * suspended tab counts too. Work that outlasts its page also has a note in local storage:
+ *
+ *   PREFIX FOLDER/SCOPE/OWNER/NAME
  */
 
 import { pageLocks, waitForLock } from '../page-locks.ts';
@@ -15,6 +17,12 @@ const REGISTRY = Symbol.for('tabring/held-edits');
 
 /** A running tab saves a batch of text within five seconds. */
 const PATIENCE_MS = 6_000;
+
+/** What a note stands for. */
+export type HeldKind = 'text' | 'files';
+
+/** Stored: 0.9.0 has left its text in the same folder. */
+const FOLDERS = { text: 'yjs', files: 'sole' } as const;
 
 /** A ring or a client. Those with the same prefix share one outbox. A client has a `device`. */
 export type EditOwner = { readonly storagePrefix?: string | null; readonly device?: string };
@@ -57,37 +65,46 @@ export async function saveHeldEdits(owner: EditOwner): Promise<void> {
   await Promise.all(holdsOf(owner).flatMap(({ save }) => save?.() ?? []));
 }
 
-/** Where a layer keeps the batches of a collection in local storage, until the outbox has them. `own` begins those of `owner`. */
-export function keptPrefixesOf(owner: EditOwner, collection: string): { all: string; own: string } {
-  const all = `${owner.storagePrefix}yjs/${encodeURIComponent(collection)}/`;
+/** How the keys of a layer's notes begin. The layer chooses their scope, names and values. `own` begins those of `owner`. */
+export function notePrefixesOf(
+  owner: EditOwner,
+  kind: HeldKind,
+  scope: string,
+): { all: string; own: string } {
+  const all = `${owner.storagePrefix}${FOLDERS[kind]}/${encodeURIComponent(scope)}/`;
   return { all, own: `${all}${owner.device ?? 'peer'}/` };
 }
 
+/** The names of the notes of `owner`, in all scopes. */
+export function notesOf(owner: EditOwner, kind: HeldKind): string[] {
+  const keys = tryStorage(() => Object.keys(localStorage)) ?? [];
+
+  return keys.flatMap(key => {
+    if (!key.startsWith(`${owner.storagePrefix}${FOLDERS[kind]}/`)) return [];
+
+    const [device, name = ''] = key.split('/').slice(-2);
+    return device === (owner.device ?? 'peer') ? name : [];
+  });
+}
+
 /**
- * Whether any tab of this browser holds work of `owner` and does not save it in time, or a closed page has left some in
- * local storage. Call it after `saveHeldEdits`, and before counting the outbox.
+ * The kind of work of `owner` that a tab of this browser does not save in time, or that a closed page has left; null if there is
+ * none. Call it after `saveHeldEdits`, and before counting the outbox.
  */
-export async function hasHeldEdits(owner: EditOwner): Promise<boolean> {
+export async function findHeldWork(owner: EditOwner): Promise<HeldKind | null> {
   const locks = pageLocks();
-  if (!owner.storagePrefix || !locks) return false;
+  if (!owner.storagePrefix || !locks) return null;
+
+  const notedKind = (): HeldKind | null =>
+    (['text', 'files'] as const).find(kind => notesOf(owner, kind).length > 0) ?? null;
 
   const signal = runningClock.timeout(PATIENCE_MS);
   try {
-    return await waitForLock(locks, lockNameOf(owner), { signal }, () => hasKeptBatches(owner));
+    return await waitForLock(locks, lockNameOf(owner), { signal }, notedKind);
   } catch (error) {
     if (error !== signal.reason) throw error;
-    return true;
+    return notedKind() ?? 'text'; // Text gets its note only when its batch ends, and if it fits.
   }
-}
-
-function hasKeptBatches(owner: EditOwner): boolean {
-  const isKept = (key: string): boolean => {
-    const collection = key.split('/').at(-3) ?? '';
-    return key.startsWith(keptPrefixesOf(owner, decodeURIComponent(collection)).own);
-  };
-
-  const keys = tryStorage(() => Object.keys(localStorage)) ?? [];
-  return keys.filter(key => key.startsWith(`${owner.storagePrefix}yjs/`)).some(isKept);
 }
 
 /** Returns a function that releases the lock. */

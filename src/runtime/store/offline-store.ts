@@ -5,7 +5,7 @@ import { storagePrefixOf } from './layer-storage.ts';
 
 /*
  * What the core knows of offline collections: a mark in local storage, which lets `join` resolve without the network,
- * and where their database has the pending actions, which `forget` asks for.
+ * and where their database has the pending actions and the saved files, which `forget` asks for.
  */
 
 const markSchema = v.object({ id: v.string(), isContinuation: v.boolean() });
@@ -32,26 +32,44 @@ export function writeOfflineMark(network: string, { id, isContinuation }: Offlin
 /** The user has withdrawn such an action, so its loss needs no warning. */
 const cancelledSchema = v.object({ failure: v.object({ code: v.literal('cancelled') }) });
 
-/** The number of actions in the outbox, with those that wait for a file. `withRejected` adds the listed rejections. */
-export async function countPendingActions(network: string, withRejected: boolean): Promise<number> {
+/** An `add` that was made offline. Only this database has its file. */
+const owedSchema = v.object({ state: v.literal('owed') });
+
+/** What the database has, and the network lacks. */
+export interface OutboxCounts {
+  /** The actions in the outbox, with those that wait for a file. */
+  readonly pending: number;
+  /** The listed rejections. */
+  readonly rejected: number;
+  readonly files: number;
+}
+
+export const EMPTY_OUTBOX: OutboxCounts = { pending: 0, rejected: 0, files: 0 };
+
+export async function countOutbox(network: string): Promise<OutboxCounts> {
   const name = offlineNameOf(network);
   // Opening a database creates it, which a full disk refuses. Some browsers cannot list theirs.
   const isListed = (await indexedDB.databases?.())?.some(database => database.name === name);
-  if (!(isListed ?? readOfflineMark(network))) return 0;
+  if (!(isListed ?? readOfflineMark(network))) return EMPTY_OUTBOX;
   const database = await openDB(name, undefined, {
     upgrade: created => void created.createObjectStore('records'),
   });
   try {
     // In one transaction, because an action moves from one list to the other.
     const { store } = database.transaction('records');
-    const countOf = (list: string): Promise<number> =>
-      store.count(IDBKeyRange.bound(`${list}/`, `${list}0`));
-    const [queued, waiting, rejected] = await Promise.all([
-      countOf('action'),
-      countOf('waiting'),
-      withRejected ? store.getAll(IDBKeyRange.bound('rejected/', 'rejected0')) : [],
+    const rangeOf = (list: string): IDBKeyRange => IDBKeyRange.bound(`${list}/`, `${list}0`);
+    const [queued, waiting, rejected, holds] = await Promise.all([
+      store.count(rangeOf('action')),
+      store.count(rangeOf('waiting')),
+      store.getAll(rangeOf('rejected')),
+      store.getAll(rangeOf('hold')),
     ]);
-    return queued + waiting + rejected.filter(record => !v.is(cancelledSchema, record)).length;
+
+    return {
+      pending: queued + waiting,
+      rejected: rejected.filter(record => !v.is(cancelledSchema, record)).length,
+      files: holds.filter(record => v.is(owedSchema, record)).length,
+    };
   } finally {
     database.close();
   }

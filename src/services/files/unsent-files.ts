@@ -35,8 +35,7 @@ export class UnsentFiles implements Unsent {
 
   set({ count, isSending, hasSoleCopy }: UnsentState): void {
     const isOpen = !this.#signal.aborted;
-    // With a vault, the rows outlast a logout, and would name a lost file. Without one, a lone browser could never log out.
-    this.#hold(isOpen && hasSoleCopy && !!this.#ring.vaultFiles);
+    this.#hold(isOpen && hasSoleCopy && isSending && !!this.#ring.vaultFiles);
     this.count = isOpen ? count : 0;
     this.#isSending = isOpen && isSending;
     this.#listeners.emit();
@@ -58,7 +57,7 @@ export class UnsentFiles implements Unsent {
     await sent.reached.finally(this.#listeners.add(check));
   }
 
-  /** While it holds, `Tabring.forget` refuses. */
+  /** While it holds, `Tabring.forget` gives the upload some seconds, before it goes by the file's note. */
   #hold(isHeld: boolean): void {
     if (isHeld) this.#endHold ??= holdEdits(this.#ring);
     else {

@@ -2,7 +2,7 @@ import type { Environment, ForgetOptions, JoinOptions, Tabring } from '../../ind
 
 /** The edits of one group on this device that are not committed. */
 export interface Counts {
-  /** The number of offline edits that this device has not sent. */
+  /** The number of offline edits that this device has not sent. After a refused `leave` or `forget`, also of files that only it has. */
   readonly unsent: number;
   /** The number of edits that were rejected, and not dismissed. */
   readonly rejected: number;
@@ -17,6 +17,7 @@ export interface Place {
 export interface Rings {
   join(options: JoinOptions): Promise<Tabring>;
   forget(options: ForgetOptions): Promise<void>;
+  /** Counts the unsent edits, and the files and batches of text that only this browser has. */
   pending(place: Place): Promise<number>;
   secretOf(bits: Uint8Array): string;
   /** The `storagePrefix` that a ring with this secret has. */

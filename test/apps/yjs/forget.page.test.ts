@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import * as Y from 'yjs';
 import { openDocuments, TabringProvider } from '../../../src/apps/yjs/index.ts';
 import { Tabring } from '../../../src/index.ts';
-import { keptPrefixesOf } from '../../../src/kit/writes.ts';
+import { notePrefixesOf } from '../../../src/kit/writes.ts';
 import { outbox } from '../../../src/services/collections/index.ts';
 import { codeOf } from '../../support/errors.ts';
 
@@ -35,7 +35,7 @@ describe('Tabring.forget in a page with a Yjs provider', () => {
     this.timeout(60_000);
     await Tabring.forget({ network, force: true });
     const ring = await Tabring.join({ network });
-    localStorage.setItem(`${keptPrefixesOf(ring, 'my/notes').own}0123`, '{}');
+    localStorage.setItem(`${notePrefixesOf(ring, 'text', 'my/notes').own}0123`, '{}');
 
     expect(await codeOf(Tabring.forget({ network }))).to.equal('busy');
     expect(ring.status).not.to.equal('left');

@@ -3,7 +3,7 @@ import { createElement, StrictMode, useMemo, type ReactNode } from 'react';
 import { createRoot, type Root } from 'react-dom/client';
 import * as v from 'valibot';
 import type { Tabring } from '../../../src/index.ts';
-import { holdEdits, keptPrefixesOf } from '../../../src/kit/writes.ts';
+import { holdEdits, notePrefixesOf } from '../../../src/kit/writes.ts';
 import {
   useClient,
   useGateway,
@@ -118,7 +118,7 @@ describe('a client in a page', () => {
     await client.accept(await gateway.invite({ level: 'writer' }));
     await notesOf(client).localRows();
 
-    const leftByClosedPage = `${keptPrefixesOf(client, 'notes').own}batch`;
+    const leftByClosedPage = `${notePrefixesOf(client, 'text', 'notes').own}batch`;
     localStorage.setItem(leftByClosedPage, 'text');
     const code = await codeOf(client.people.removeDevice(client.device));
     localStorage.removeItem(leftByClosedPage);

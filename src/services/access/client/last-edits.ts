@@ -1,5 +1,5 @@
 import { Deferred, withTimeout } from '../../../kit/waiting.ts';
-import { hasHeldEdits, saveHeldEdits, type EditOwner } from '../../../kit/writes.ts';
+import { findHeldWork, saveHeldEdits, type EditOwner } from '../../../kit/writes.ts';
 import type { PartitionStore, PendingAction } from '../../collections/index.ts';
 import { withEngine } from '../../collections/remote/client-side.ts';
 import { AccessError } from '../errors.ts';
@@ -19,7 +19,7 @@ interface Terms {
 /** Waits until the outbox has the text that any tab of this browser has collected. Rejects with `unsent` if it does not get it. */
 export async function checkHeldEdits(owner: EditOwner): Promise<void> {
   await saveHeldEdits(owner);
-  if (!(await hasHeldEdits(owner))) return;
+  if ((await findHeldWork(owner)) === null) return;
 
   const text =
     'nothing was changed, because this browser has shared text that is not saved yet: open its document, or discard it with forget({ force: true })';

@@ -42,7 +42,7 @@ export class Keeping {
     this.#context = context;
     this.#roster = roster;
     this.#recruiter = new Recruiter(context, roster);
-    this.#sole = new SoleCopies(context);
+    this.#sole = new SoleCopies(context, roster);
     this.#custodian = new Custodian(context, roster, this.#recruiter, this.#sole);
     settings.vault?.start(context, roster);
     if (settings.isReader) return;

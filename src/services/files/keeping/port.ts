@@ -139,8 +139,19 @@ export interface Context {
   readonly vault?: VaultPort;
   /** Hears how many files have not left this browser, and whether some are on their way. */
   readonly unsent?: { isShown(): boolean; set(state: UnsentState): void };
+  /** Undefined if the disk does not outlast the page. */
+  readonly soleNotes?: SoleNotes | undefined;
   /** Fires when the tab closes its files. */
   readonly signal: AbortSignal;
+}
+
+/** The files that a logout must not delete. All tabs of the browser share these notes, and they outlast the tabs. */
+export interface SoleNotes {
+  /** Whether this tab sees a vault or another browser, where the rows would outlast a logout. */
+  isNetworkShared(): boolean;
+  ids(): FileId[];
+  add(id: FileId): void;
+  delete(id: FileId): void;
 }
 
 /** The files that have not left this browser. */

@@ -141,6 +141,7 @@ export class Service {
     // First, because a file that is in the vault is no sole copy.
     await this.#sole.uploadMissing().catch(() => this.#uploads.runWithin(0)); // That run reports a defect.
     const isDone = await this.#keeper.audit(inventory);
+    await this.#sole.reviewNotes();
     await this.#announceIfChanged();
     await scrub(this.#context, this.#note);
     return Math.min(timing.auditMs, timing.scrubMs, isDone ? Infinity : AUDIT_RETRY_MS);

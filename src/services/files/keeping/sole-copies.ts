@@ -1,15 +1,17 @@
 import { onAbort } from '../../../kit/waiting.ts';
 import type { FileId } from '../types.ts';
 import type { Context } from './port.ts';
-import { keepersOf, wholeHoldersOf, type FileRecord } from './record.ts';
+import { isInline, keepersOf, wholeHoldersOf, type FileRecord } from './record.ts';
+import type { Roster } from './roster.ts';
 import { Routine, tolerate } from './routine.ts';
 import { readRecord } from './rows.ts';
 
 const CHECK_MS = 2_000;
 
-/** The files that have not left this browser. They go to the vault, and meanwhile the page asks before it closes. */
+/** The files that have not left this browser. They go to the vault, and meanwhile the page asks before it closes, and a logout refuses. */
 export class SoleCopies {
   readonly #context: Context;
+  readonly #roster: Roster;
   /** The last known record of each. */
   readonly records = new Map<FileId, FileRecord>();
   /** Those of which the page is told. */
@@ -19,8 +21,9 @@ export class SoleCopies {
   #checks: Routine | null = null;
   #release: (() => void) | null = null;
 
-  constructor(context: Context) {
+  constructor(context: Context, roster: Roster) {
     this.#context = context;
+    this.#roster = roster;
     onAbort(context.signal, () => this.#release?.());
   }
 
@@ -30,17 +33,25 @@ export class SoleCopies {
     if (signal.aborted || !this.#isSole(id, record)) return this.delete(id);
 
     this.records.set(id, record);
-    if (holdPage === undefined && !unsent?.isShown()) return;
+    if (holdPage !== undefined || unsent?.isShown()) this.#watch(id);
+    if (!isInline(record)) this.#leaveNote(id).catch(tolerate(port.environment));
+  }
 
-    this.#ids.add(id);
-    this.#release ??= holdPage?.() ?? null;
-    this.#checks ??= new Routine(port.environment, signal, () => this.#check());
-    this.#checks.runWithin(CHECK_MS);
-    this.#tell();
+  /** Removes the notes of files that have become safe, or were freed, while no tab has watched them. */
+  async reviewNotes(): Promise<void> {
+    const { port, soleNotes } = this.#context;
+    for (const id of soleNotes?.ids() ?? []) {
+      if (this.#isSole(id, await readRecord(port, id))) this.#watch(id);
+      else this.delete(id);
+    }
   }
 
   /** The file has another copy, or needs none. */
   delete(id: FileId): void {
+    const { soleNotes, signal } = this.#context;
+    // A closed disk seems to lack every file.
+    if (!signal.aborted) soleNotes?.delete(id);
+
     this.records.delete(id);
     if (this.#ids.delete(id)) this.#tell();
     if (this.#ids.size > 0) return;
@@ -73,6 +84,32 @@ export class SoleCopies {
     for (const id of lacking ?? []) if (!this.#sending.has(id)) this.send(id);
   }
 
+  /** A lone browser leaves no note. Its logout deletes the rows too, and it could otherwise never log out. */
+  async #leaveNote(id: FileId): Promise<void> {
+    const { disk, soleNotes, signal } = this.#context;
+    if (!soleNotes) return;
+
+    if (!soleNotes.isNetworkShared()) {
+      const disks = await this.#roster.states();
+      const isLone = [...disks.keys()].every(other => other === disk.id);
+      if (isLone || signal.aborted || !this.records.has(id)) return;
+    }
+
+    soleNotes.add(id);
+    this.#watch(id);
+  }
+
+  #watch(id: FileId): void {
+    const { port, holdPage, signal } = this.#context;
+    if (signal.aborted) return;
+
+    this.#ids.add(id);
+    this.#release ??= holdPage?.() ?? null;
+    this.#checks ??= new Routine(port.environment, signal, () => this.#check());
+    this.#checks.runWithin(CHECK_MS);
+    this.#tell();
+  }
+
   #tell(): void {
     const count = new Set([...this.#ids, ...this.#sending.keys()]).size;
     this.#context.unsent?.set({
@@ -84,9 +121,14 @@ export class SoleCopies {
 
   #isSole(id: FileId, record: FileRecord | null): boolean {
     const { disk, vault } = this.#context;
-    if (record === null || record.releasedAt !== null || !disk.file(id)) return false;
+    if (!disk.file(id) || vault?.loaded?.isStored(id)) return false;
+
+    // A merge may bring the record, or else the audit enters the file anew.
+    if (record === null) return disk.file(id)?.retention === 'kept';
+    if (record.releasedAt !== null) return false;
+
     const hasOther = wholeHoldersOf(record).some(holder => holder !== disk.id);
-    return !hasOther && !vault?.loaded?.isStored(id) && keepersOf(record).length < record.copies;
+    return !hasOther && keepersOf(record).length < record.copies;
   }
 
   /** Another tab may recruit the keepers, so records are read. One file is reason enough, so the check stops there. */

@@ -477,6 +477,50 @@ describe('keeping files (on a model of the ring)', () => {
     });
   });
 
+  describe("the note of a file's only copy", () => {
+    /** Ann adds the file alone, and closes her tab. With `hasCompany`, Bob has opened the files before. */
+    async function leaveFile({ hasCompany = true } = {}) {
+      const [first, bob] = await scene.open(hasCompany ? 2 : 1);
+      const { browser } = first!;
+      const notes = (browser.soleIds = new Set<string>());
+      if (bob) world.close(bob.browser);
+      world.close(browser);
+
+      await scene.result(world.open(browser).add(ID, SIZE));
+      await scene.pass(1_000);
+      world.close(browser);
+      return { browser, notes };
+    }
+
+    it('outlasts visits alone, and ends when another browser keeps the file', async () => {
+      const { browser, notes } = await leaveFile();
+      expect([...notes]).to.eql([ID]);
+
+      world.open(browser);
+      await scene.pass(MINUTE_MS);
+      expect([...notes]).to.eql([ID]);
+
+      await scene.open(1);
+      await scene.pass(MINUTE_MS);
+      expect([scene.holders.length, notes.size]).to.eql([2, 0]);
+    });
+
+    it('ends at the next visit if the file was freed meanwhile', async () => {
+      const { browser, notes } = await leaveFile();
+      const [other] = await scene.open(1);
+      await scene.result(other!.keeping.free([ID]));
+      expect([...notes]).to.eql([ID]);
+
+      world.open(browser);
+      await scene.pass(MINUTE_MS);
+      expect(notes.size).to.equal(0);
+    });
+
+    it('is not left by the only browser of a network', async () => {
+      expect((await leaveFile({ hasCompany: false })).notes.size).to.equal(0);
+    });
+  });
+
   describe('lineages', () => {
     it('enters the files anew for 30 days when the network begins anew', async () => {
       const [tab] = await scene.openWithFile(3);

@@ -37,7 +37,8 @@ function editorText(): string {
 declare global {
   interface Window {
     editorText?: typeof editorText;
-    addGuarded?: () => Promise<unknown>;
+    addGuarded?: () => Promise<string>;
+    free?: (id: string) => Promise<void>;
     stallSaving?: () => void;
     resumeSaving?: () => void;
     logOut?: () => Promise<unknown>;
@@ -53,7 +54,9 @@ const ring = await Tabring.join({
   vault: true,
 });
 // No vault takes a guarded file.
-window.addGuarded = async () => (await openFiles(ring, { authorize: () => true })).add('a secret');
+const guardedFiles = () => openFiles(ring, { authorize: () => true });
+window.addGuarded = async () => (await (await guardedFiles()).add('a secret')).id;
+window.free = async id => (await guardedFiles()).free([id]);
 const name = new URLSearchParams(location.search).get('name');
 const notes = openDocuments(ring, 'notes');
 window.stallSaving = () => {

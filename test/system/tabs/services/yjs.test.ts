@@ -85,7 +85,12 @@ it('shows text and cursors, keeps offline typing across a reload, and leaves all
     const cys = await (await net.person()).open(`${PAGE}Cy`);
     await shows(cys, `${all}!?`);
 
-    // Nor does a logout destroy the only copy of a file.
-    await cys.evaluate(() => window.addGuarded!());
+    // Nor does a logout destroy the only copy of a file, also in a later page that does not open the files.
+    const id = await cys.evaluate(() => window.addGuarded!());
+    await cys.reload();
+    await shows(cys, `${all}!?`);
     assert.equal(await cys.evaluate(() => window.logOut!()), 'busy');
+
+    await cys.evaluate(file => window.free!(file), id);
+    assert.equal(await cys.evaluate(() => window.logOut!()), undefined);
   }));

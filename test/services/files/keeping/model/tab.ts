@@ -31,6 +31,8 @@ export interface Browser extends Voter {
   /** The lineage that its tabs are in, or will join. */
   store: Store;
   space: number;
+  /** The files for which a logout refuses. Without it, the browser keeps no notes. */
+  soleIds?: Set<string>;
   /** The first one serves the disk. */
   readonly tabs: Tab[];
 }
@@ -91,7 +93,14 @@ export class Tab {
       return () => void (this.holdCount -= 1);
     };
     const holdPage = asksBeforeClose ? hold : undefined;
-    const settings = { space: browser.space, copies: 3, timing: checkTiming(), holdPage };
+    const { soleIds, space } = browser;
+    const soleNotes = soleIds && {
+      isNetworkShared: () => false,
+      ids: () => [...soleIds],
+      add: (id: string) => void soleIds.add(id),
+      delete: (id: string) => void soleIds.delete(id),
+    };
+    const settings = { space, copies: 3, timing: checkTiming(), holdPage, soleNotes };
     this.keeping = new Keeping({ ...settings, port: this.port, disk: this.#disk(), transfer });
   }
 
