@@ -50,8 +50,17 @@ const REPORT_MS = 30_000;
 /** While the members of a group are being listed, each is checked this often; also the timeout of a check. */
 const CHECK_MS = 5_000;
 
-/** `number`: that of the member's own message; 0 if another keeper reported the member. */
-type Member = { readonly ref: PeerRef; readonly number: number; readonly untilMs: number };
+type Member = {
+  readonly ref: PeerRef;
+  /** That of the member's own message; 0 if another keeper reported the member. */
+  readonly number: number;
+  readonly untilMs: number;
+  /**
+   * Its run was not found on the ring, so it is not listed, and no publication waits for it. It may only be asleep, so each
+   * names it as undelivered, until it renews its membership or that expires.
+   */
+  isLapsed: boolean;
+};
 
 type Kept = {
   readonly members: Map<PeerId, Member>;
@@ -121,7 +130,7 @@ export class GroupKeeper {
     switch (payload.type) {
       case 'group.join': {
         if (payload.ref.peer !== origin) return out.count('group.strangeOrigin');
-        const isFull = !this.#record(payload.group, payload, out);
+        const isFull = !this.#record(payload.group, { ...payload, isLapsed: false }, out);
         return this.#answer(delivery, { type: 'group.joinOk', isFull });
       }
       case 'group.leave': {
@@ -132,8 +141,10 @@ export class GroupKeeper {
       case 'group.members': {
         const list = (): void => {
           const refs = this.#members(payload.group, out).slice(0, GROUP_MEMBERS_MAX);
+          const lapsed = this.#members(payload.group, out, { isLapsed: true });
           const isUnsure = this.#recall.isUnsure(out.now);
-          this.#answer(delivery, { type: 'group.membersOk', refs, ...(isUnsure && { isUnsure }) });
+          const extras = { ...(lapsed.length > 0 && { lapsed }), ...(isUnsure && { isUnsure }) };
+          this.#answer(delivery, { type: 'group.membersOk', refs, ...extras });
           if (payload.wantsCheck) this.#check(payload.group, out);
         };
         return payload.wantsRecall ? this.#recall.run(list, out) : list();
@@ -202,7 +213,7 @@ export class GroupKeeper {
 
   #record(
     group: string,
-    { ref, number }: Pick<Member, 'ref' | 'number'>,
+    { ref, number, isLapsed }: Omit<Member, 'untilMs'>,
     out: MessagingOut,
   ): boolean {
     const { groupCountMax, recordCountMax, recordMs } = this.#config;
@@ -220,7 +231,7 @@ export class GroupKeeper {
     }
     this.#groups.set(group, kept);
     if (!known) this.#recordCount += 1;
-    kept.members.set(ref.peer, { ref, number, untilMs: out.now + recordMs });
+    kept.members.set(ref.peer, { ref, number, untilMs: out.now + recordMs, isLapsed });
     return true;
   }
 
@@ -236,12 +247,12 @@ export class GroupKeeper {
     if (kept.members.size === 0) this.#groups.delete(group);
   }
 
-  /** The members that have refreshed their membership lately; removes the others. */
-  #members(group: string, out: MessagingOut): PeerRef[] {
+  /** The listed members, or else the lapsed ones. Removes those that have not refreshed their membership lately. */
+  #members(group: string, out: MessagingOut, { isLapsed = false } = {}): PeerRef[] {
     const refs: PeerRef[] = [];
-    for (const [peer, { ref, untilMs }] of this.#groups.get(group)?.members ?? []) {
-      if (untilMs > out.now) refs.push(ref);
-      else this.#remove(group, peer);
+    for (const [peer, member] of this.#groups.get(group)?.members ?? []) {
+      if (member.untilMs <= out.now) this.#remove(group, peer);
+      else if (member.isLapsed === isLapsed) refs.push(member.ref);
     }
     return refs;
   }
@@ -261,11 +272,17 @@ export class GroupKeeper {
     this.#publishing.set(name, publishing);
     this.#complete(publish.group, out, members => {
       publishing.queue.push(...members.filter(({ peer }) => peer !== publisher));
+
+      for (const { peer } of this.#members(publish.group, out, { isLapsed: true })) {
+        const isTried = members.some(member => member.peer === peer);
+        if (!isTried && peer !== publisher) publishing.undelivered.push(peer);
+      }
+
       this.#fanOut(publishing, out);
     });
   }
 
-  /** Sends an empty publication, which like any other removes the members that are gone. */
+  /** Sends an empty publication, which like any other finds the members that are gone. */
   #check(group: string, out: MessagingOut): void {
     const kept = this.#groups.get(group);
     if (!kept || out.now < kept.checkMs) return;
@@ -318,6 +335,7 @@ export class GroupKeeper {
             told.set(ref.peer, ref);
             this.#recordUnlessKnown(group, ref, out);
           }
+          for (const ref of answer.lapsed ?? []) this.#recordLapsed(group, ref, out);
         }
         openCount -= 1;
         if (openCount > 0) return;
@@ -334,8 +352,14 @@ export class GroupKeeper {
    */
   #recordUnlessKnown(group: string, ref: PeerRef, out: MessagingOut): void {
     const known = this.#groups.get(group)?.members.get(ref.peer);
+    if (known?.ref.incarnation === ref.incarnation) known.isLapsed = false; // It may have returned.
     if (known && known.ref.incarnation >= ref.incarnation) return;
-    this.#record(group, { ref, number: 0 }, out);
+    this.#record(group, { ref, number: 0, isLapsed: false }, out);
+  }
+
+  #recordLapsed(group: string, ref: PeerRef, out: MessagingOut): void {
+    if (this.#groups.get(group)?.members.has(ref.peer)) return;
+    this.#record(group, { ref, number: 0, isLapsed: true }, out);
   }
 
   #fanOut(publishing: Publishing, out: MessagingOut): void {
@@ -365,6 +389,9 @@ export class GroupKeeper {
     const member = this.#groups.get(group)?.members.get(ref.peer);
     // The member may have refreshed its membership meanwhile, in this run or the next.
     const isSame = () => this.#groups.get(group)?.members.get(ref.peer) === member;
+    const lapse = (): void => {
+      if (member && isSame()) member.isLapsed = true;
+    };
     const isOver = (hasIt: boolean | null): void => {
       publishing.openCount -= 1;
       if (hasIt === true) publishing.delivered += 1;
@@ -381,12 +408,17 @@ export class GroupKeeper {
       payload: () => message,
       onAnswer: answer => {
         if (answer.type !== 'group.deliverOk') return 'wait';
-        if (!answer.isMember && isSame()) this.#remove(group, ref.peer);
-        isOver(answer.isStale ? null : answer.isMember);
+
+        // A peer that has restarted, as after a sleep, has not left the group. It may be about to join it again.
+        const hasRestarted = (answer.incarnation ?? 0) > ref.incarnation;
+        if (hasRestarted) lapse();
+        else if (!answer.isMember && isSame()) this.#remove(group, ref.peer);
+
+        isOver(answer.isStale || hasRestarted ? null : answer.isMember);
         return 'done';
       },
       onEnd: reason => {
-        if (reason !== 'silent' && isSame()) this.#remove(group, ref.peer); // It is not on the ring.
+        if (reason !== 'silent') lapse(); // It is not on the ring.
         isOver(null);
       },
     };

@@ -57,6 +57,8 @@ export const groupMembers = v.object({
 const groupMembersOk = v.object({
   type: v.literal('group.membersOk'),
   refs: v.pipe(v.array(peerRef), v.maxLength(GROUP_MEMBERS_MAX)),
+  /** The members whose runs were not found on the ring, and whose memberships have not expired. */
+  lapsed: v.exactOptional(v.pipe(v.array(peerRef), v.maxLength(GROUP_MEMBERS_MAX))),
   /** The keeper has lately taken over a range, and may lack members. */
   isUnsure: v.exactOptional(v.literal(true)),
 });
@@ -78,6 +80,8 @@ const groupDeliverOk = v.object({
   isMember: v.boolean(),
   /** So many newer publications arrived first that the member cannot tell whether it had this one: it is dropped. */
   isStale: v.exactOptional(v.literal(true)),
+  /** The run that is no member. Wire: 0.9.0 does not send it. */
+  incarnation: v.exactOptional(count),
 });
 
 /** Members of a group whose point now falls into your range. */

@@ -171,7 +171,9 @@ export class Groups {
       out.emit({ type: 'message.group', group, from: publisher, payload: payload.payload });
     } else if (standing) out.count(`group.${standing}`);
     const isStale = standing === 'stale';
-    const answer = { type: 'group.deliverOk', isMember, ...(isStale && { isStale }) } as const;
+    const run = !isMember && { incarnation: this.#ring.self.incarnation };
+    const extras = { ...(isStale && { isStale }), ...run };
+    const answer = { type: 'group.deliverOk', isMember, ...extras } as const;
     this.#router.answer({ trail, request, payload: answer });
   }
 

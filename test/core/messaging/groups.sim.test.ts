@@ -194,6 +194,22 @@ describe('groups (simulated)', function () {
     expect(texts).to.have.members([`${b!.id} one`, `${a!.id} two`, `${b!.id} two`]);
   });
 
+  it('name a member that has restarted, until it joins again', () => {
+    const sim = grow(10, { seed: 5 });
+    const [member, from] = sim.members.filter(host => !keepers(sim).includes(host));
+    join(sim, [member!]);
+    sim.restart(member!);
+    settle(sim);
+
+    for (let i = 0; i < 8; i++) {
+      expect(published(sim.await(from!, publish('early'))).undelivered).to.eql([member!.id]);
+    }
+
+    join(sim, [member!]);
+    const result = sim.await(from!, publish('late'));
+    expect(result).to.deep.equal({ type: 'published', delivered: 1, undelivered: [] });
+  });
+
   it('deliver publications in order if each is awaited', () => {
     const sim = grow(10, { seed: 6 });
     const [member, from] = sim.random.sample(sim.members, 2);
@@ -242,6 +258,39 @@ describe('groups (simulated)', function () {
         expect(published(sim.await(from, publish('awake'))).delivered).to.equal(3);
       }
     });
+  }
+
+  for (const seed of seedsTo(3)) {
+    for (const sleepMs of [4_500, 20_000]) {
+      it(`reach or name a member during and after a sleep of ${sleepMs} ms (seed ${seed})`, () => {
+        const sim = grow(8, { seed, hasCodec: false });
+        // The sleeper's successor becomes a new keeper, which must hear of the sleeper from the others.
+        const [sleeper] = keepers(sim);
+        const [other, from] = sim.members.filter(host => host !== sleeper);
+        join(sim, [sleeper!, other!]);
+        sim.run(KNOWN_MS);
+        const received = new Received(sim);
+
+        sim.pause(sleeper!, sleepMs);
+        const calls = Array.from({ length: (sleepMs + 3_000) / 250 }, (_, i) => {
+          const call = begin(sim, from!, publish(`number ${i}`));
+          sim.run(250);
+          return call;
+        });
+        sim.run(15_000);
+
+        const heard = received.publications.filter(({ by }) => by === sleeper!.id);
+        const missed = calls.filter((_, i) => !heard.some(({ text }) => text === `number ${i}`));
+        const unnamed = missed.filter(
+          ({ result }) => !published(result).undelivered.includes(sleeper!.id),
+        );
+        expect(unnamed).to.have.length(0);
+        expect(published(sim.await(from!, publish('awake')))).to.deep.include({
+          delivered: 2,
+          undelivered: [],
+        });
+      });
+    }
   }
 
   for (const seed of seedsTo(3)) {
