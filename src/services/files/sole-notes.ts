@@ -11,6 +11,7 @@ export function soleNotesOf(ring: Tabring, onError: (error: unknown) => void): S
       ring.vaultFiles !== null ||
       ring.snapshot().links.some(({ kind }) => kind !== 'local' && kind !== 'memory'),
     ids: () => notesOf(ring, 'files'),
+    has: id => localStorage.getItem(own + id) !== null,
     add(id) {
       try {
         localStorage.setItem(own + id, '');

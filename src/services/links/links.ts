@@ -528,7 +528,8 @@ export class Links extends Resource {
     for (const entry of this.#store.update().list.entries) {
       await this.#data.recount(entry);
       if (!this.#data.hasEdits(entry.id)) continue;
-      const text = 'a group has unsent or rejected edits, or the only copy of a file: open it, or pass force: true';
+      const text =
+        'a group has unsent or rejected edits, or the only copy of a file: open it, or pass force: true';
       throw new LinksError('busy', text);
     }
 

@@ -2,7 +2,6 @@ import { expect } from 'chai';
 import * as Y from 'yjs';
 import { openDocuments, TabringProvider } from '../../../src/apps/yjs/index.ts';
 import { Tabring } from '../../../src/index.ts';
-import { notePrefixesOf } from '../../../src/kit/writes.ts';
 import { outbox } from '../../../src/services/collections/index.ts';
 import { codeOf } from '../../support/errors.ts';
 
@@ -35,9 +34,11 @@ describe('Tabring.forget in a page with a Yjs provider', () => {
     this.timeout(60_000);
     await Tabring.forget({ network, force: true });
     const ring = await Tabring.join({ network });
-    localStorage.setItem(`${notePrefixesOf(ring, 'text', 'my/notes').own}0123`, '{}');
+    localStorage.setItem(`${ring.storagePrefix}yjs/my%2Fnotes/peer/0123`, '{}'); // As 0.9.0 has left it.
 
-    expect(await codeOf(Tabring.forget({ network }))).to.equal('busy');
+    const refusal = await Tabring.forget({ network }).catch((error: Error) => error);
+    expect(refusal).to.include({ code: 'busy' });
+    expect(refusal?.message).to.include('shared text');
     expect(ring.status).not.to.equal('left');
   });
 });

@@ -150,6 +150,7 @@ export interface SoleNotes {
   /** Whether this tab sees a vault or another browser, where the rows would outlast a logout. */
   isNetworkShared(): boolean;
   ids(): FileId[];
+  has(id: FileId): boolean;
   add(id: FileId): void;
   delete(id: FileId): void;
 }

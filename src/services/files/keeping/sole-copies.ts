@@ -1,10 +1,12 @@
 import { onAbort } from '../../../kit/waiting.ts';
 import type { FileId } from '../types.ts';
+import type { Use } from './holds.ts';
 import type { Context } from './port.ts';
 import { isInline, keepersOf, wholeHoldersOf, type FileRecord } from './record.ts';
 import type { Roster } from './roster.ts';
 import { Routine, tolerate } from './routine.ts';
-import { readRecord } from './rows.ts';
+import { FileRows, readRecord } from './rows.ts';
+import { SKEW_MS } from './timing.ts';
 
 const CHECK_MS = 2_000;
 
@@ -18,6 +20,8 @@ export class SoleCopies {
   readonly #ids = new Set<FileId>();
   /** The files that are on their way to the vault, or to their first other keeper. */
   readonly #sending = new Map<FileId, Promise<void>>();
+  /** The files that were added for an edit which has yet to pin them. */
+  readonly #awaitingPin = new Set<FileId>();
   #checks: Routine | null = null;
   #release: (() => void) | null = null;
 
@@ -27,6 +31,14 @@ export class SoleCopies {
     onAbort(context.signal, () => this.#release?.());
   }
 
+  /** A new file gets its note without a further read, because its page may close at once. */
+  onAdded(id: FileId, record: FileRecord, { pin, hold }: Use): void {
+    if (!this.#context.soleNotes || isInline(record) || !this.#isSole(id, record)) return;
+
+    if (pin === undefined && hold === undefined) this.#awaitingPin.add(id);
+    if (this.#context.soleNotes.isNetworkShared()) this.#leaveNote(id);
+  }
+
   /** Takes note of a file's latest record. */
   note(id: FileId, record: FileRecord): void {
     const { port, holdPage, unsent, signal } = this.#context;
@@ -34,16 +46,23 @@ export class SoleCopies {
 
     this.records.set(id, record);
     if (holdPage !== undefined || unsent?.isShown()) this.#watch(id);
-    if (!isInline(record)) this.#leaveNote(id).catch(tolerate(port.environment));
+    if (!isInline(record)) this.#noteIfNeeded(id).catch(tolerate(port.environment));
   }
 
   /** Removes the notes of files that have become safe, or were freed, while no tab has watched them. */
-  async reviewNotes(): Promise<void> {
-    const { port, soleNotes } = this.#context;
-    for (const id of soleNotes?.ids() ?? []) {
-      if (this.#isSole(id, await readRecord(port, id))) this.#watch(id);
+  async reviewNotes(ids = this.#context.soleNotes?.ids() ?? []): Promise<void> {
+    for (const id of ids) {
+      if (await this.#isInUse(id)) this.#watch(id);
       else this.delete(id);
     }
+  }
+
+  /** A freed file may stay on the disk for two days, but a logout need not wait for that. */
+  async reviewFreed(ids: readonly FileId[]): Promise<void> {
+    const { port, soleNotes } = this.#context;
+    for (const id of ids) this.#awaitingPin.delete(id);
+
+    await this.reviewNotes(ids.filter(id => soleNotes?.has(id))).catch(tolerate(port.environment));
   }
 
   /** The file has another copy, or needs none. */
@@ -53,6 +72,7 @@ export class SoleCopies {
     if (!signal.aborted) soleNotes?.delete(id);
 
     this.records.delete(id);
+    this.#awaitingPin.delete(id);
     if (this.#ids.delete(id)) this.#tell();
     if (this.#ids.size > 0) return;
     this.#release?.();
@@ -85,18 +105,38 @@ export class SoleCopies {
   }
 
   /** A lone browser leaves no note. Its logout deletes the rows too, and it could otherwise never log out. */
-  async #leaveNote(id: FileId): Promise<void> {
-    const { disk, soleNotes, signal } = this.#context;
-    if (!soleNotes) return;
+  async #noteIfNeeded(id: FileId): Promise<void> {
+    const { disk, soleNotes } = this.#context;
+    if (!soleNotes || soleNotes.has(id)) return;
 
     if (!soleNotes.isNetworkShared()) {
       const disks = await this.#roster.states();
-      const isLone = [...disks.keys()].every(other => other === disk.id);
-      if (isLone || signal.aborted || !this.records.has(id)) return;
+      if ([...disks.keys()].every(other => other === disk.id)) return;
     }
 
-    soleNotes.add(id);
+    if ((await this.#isInUse(id)) && this.records.has(id)) this.#leaveNote(id);
+  }
+
+  #leaveNote(id: FileId): void {
+    const { soleNotes, signal } = this.#context;
+    if (!signal.aborted) soleNotes?.add(id);
     this.#watch(id);
+  }
+
+  /** Whether this is the only copy of a file that something names. The day for which each `add` pins its file does not count. */
+  async #isInUse(id: FileId): Promise<boolean> {
+    const { port, timing } = this.#context;
+    const { record, hasPin, pinnedUntil } = await port.transaction(tx =>
+      new FileRows(tx, id).all(),
+    );
+    if (!this.#isSole(id, record)) return false;
+
+    if (hasPin) this.#awaitingPin.delete(id);
+
+    // A file that was entered anew is pinned for longer, because a merge may bring its pins.
+    const awaitsMerge =
+      record === null || (pinnedUntil ?? 0) > port.time.now() + timing.addedMs + SKEW_MS;
+    return hasPin || awaitsMerge || this.#awaitingPin.has(id);
   }
 
   #watch(id: FileId): void {
@@ -133,8 +173,13 @@ export class SoleCopies {
 
   /** Another tab may recruit the keepers, so records are read. One file is reason enough, so the check stops there. */
   async #check(): Promise<number> {
+    const { port, soleNotes } = this.#context;
     for (const id of this.#ids) {
-      if (this.#isSole(id, await readRecord(this.#context.port, id))) return CHECK_MS;
+      const isSole = soleNotes?.has(id)
+        ? await this.#isInUse(id)
+        : this.#isSole(id, await readRecord(port, id));
+      if (isSole) return CHECK_MS;
+
       this.delete(id);
     }
     return Infinity;

@@ -1,6 +1,9 @@
 import { expect } from 'chai';
-import { Tabring } from '../../../../src/index.ts';
+import { Tabring, TabringError } from '../../../../src/index.ts';
 import { collection, outbox } from '../../../../src/services/collections/index.ts';
+import { openFiles } from '../../../../src/services/files/index.ts';
+import { openLinks } from '../../../../src/services/links/index.ts';
+import { codeOf } from '../../../support/errors.ts';
 
 const doesAsk = (): boolean => !dispatchEvent(new Event('beforeunload', { cancelable: true }));
 
@@ -22,5 +25,36 @@ describe('a page with an offline collection', () => {
     expect(await notes.get('a')).to.deep.equal({ id: 'a', tags: ['new'] });
     expect(outbox(ring).state.pending).to.deep.equal([]);
     await ring.leave();
+  });
+});
+
+describe('a logout after a file was added offline, and its page has closed', () => {
+  const network = `unsent-file-${crypto.randomUUID()}`;
+  const secret = Tabring.newSecret();
+
+  it('is refused, also by the list of groups', async function () {
+    this.timeout(60_000);
+    const ring = await Tabring.join({ network, secret });
+    await collection(ring, 'notes', { offline: true, files: ['photo'] }).localRows();
+    const files = await openFiles(ring);
+    Object.assign(ring, {
+      transaction: () => Promise.reject(new TabringError('unreachable', 'no majority')),
+    });
+    await files.add(new Uint8Array(5_000));
+    await ring.close();
+
+    const refusal = await Tabring.forget({ network, secret }).catch((error: Error) => error);
+    expect(refusal).to.include({ code: 'busy' });
+    expect(refusal?.message).to.include('the only copy of a file');
+
+    const links = openLinks({ network, signaling: 'https://signaling.invalid/' });
+    await links.import([{ secret, title: 'Trip' }]);
+    const { id } = links.state.groups[0]!;
+    expect(await codeOf(links.forget())).to.equal('busy');
+    expect(await codeOf(links.leave(id))).to.equal('busy');
+    expect(links.state.groups[0]).to.include({ unsent: 1, rejected: 0 });
+
+    await links.forget({ force: true });
+    await links.close();
   });
 });

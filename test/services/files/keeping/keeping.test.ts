@@ -486,7 +486,7 @@ describe('keeping files (on a model of the ring)', () => {
       if (bob) world.close(bob.browser);
       world.close(browser);
 
-      await scene.result(world.open(browser).add(ID, SIZE));
+      await scene.result(world.open(browser).add(ID, SIZE, { hold: 'photo' }));
       await scene.pass(1_000);
       world.close(browser);
       return { browser, notes };
@@ -509,11 +509,21 @@ describe('keeping files (on a model of the ring)', () => {
       const { browser, notes } = await leaveFile();
       const [other] = await scene.open(1);
       await scene.result(other!.keeping.free([ID]));
+      world.close(other!.browser);
       expect([...notes]).to.eql([ID]);
 
       world.open(browser);
       await scene.pass(MINUTE_MS);
       expect(notes.size).to.equal(0);
+    });
+
+    it('ends as soon as the file is freed, although its add has pinned it for a day', async () => {
+      const { browser, notes } = await leaveFile();
+      await scene.result(world.open(browser).keeping.free([ID]));
+      expect(notes.size).to.equal(0);
+
+      await scene.pass(MINUTE_MS);
+      expect([scene.holders.length, notes.size]).to.eql([1, 0]);
     });
 
     it('is not left by the only browser of a network', async () => {

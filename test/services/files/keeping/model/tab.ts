@@ -97,6 +97,7 @@ export class Tab {
     const soleNotes = soleIds && {
       isNetworkShared: () => false,
       ids: () => [...soleIds],
+      has: (id: string) => soleIds.has(id),
       add: (id: string) => void soleIds.add(id),
       delete: (id: string) => void soleIds.delete(id),
     };
