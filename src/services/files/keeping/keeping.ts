@@ -42,7 +42,7 @@ export class Keeping {
     this.#context = context;
     this.#roster = roster;
     this.#recruiter = new Recruiter(context, roster);
-    this.#sole = new SoleCopies(context);
+    this.#sole = new SoleCopies(context, roster);
     this.#custodian = new Custodian(context, roster, this.#recruiter, this.#sole);
     settings.vault?.start(context, roster);
     if (settings.isReader) return;
@@ -117,6 +117,7 @@ export class Keeping {
   async free(ids: readonly FileId[], options: CallOptions = {}): Promise<void> {
     await freeFiles(this.#context, this.#roster, ids, options);
     for (const id of ids) if (!copyOf(this.#context.disk, id)) this.#sole.delete(id);
+    await this.#sole.reviewFreed(ids);
   }
 
   /** The files that only holds keep, or nothing. */
