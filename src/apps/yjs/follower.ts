@@ -1,6 +1,6 @@
 import * as Y from 'yjs';
 import type { Tabring } from '../../index.ts';
-import { hasLeft, isRetryable } from '../../kit/errors.ts';
+import { codeOf, hasLeft, isRetryable } from '../../kit/errors.ts';
 import { guarded } from '../../kit/listeners.ts';
 import { isRetired } from '../../kit/restores.ts';
 import { sleep } from '../../kit/waiting.ts';
@@ -101,8 +101,10 @@ export class Follower {
     if (error !== null && !isRetryable(error) && !hasLeft(error)) {
       this.#initial = undefined;
       this.#ports.onRefused(error);
-      // The application has signed out itself, and the provider ends with the client.
-      if (!remoteOf(store)?.forgotten?.aborted) environment.reportError(error);
+
+      // The application has signed out itself, and the provider ends with its ring or client.
+      const isLogout = codeOf(error) === 'forgotten' || remoteOf(store)?.forgotten?.aborted;
+      if (!isLogout) environment.reportError(error);
     }
     if (!value) return this.#ports.onBehind();
     const { updates, strays } = value.stored;

@@ -58,11 +58,7 @@ const guardedFiles = () => openFiles(ring, { authorize: () => true });
 window.addGuarded = async () => (await (await guardedFiles()).add('a secret')).id;
 window.free = async id => (await guardedFiles()).free([id]);
 const name = new URLSearchParams(location.search).get('name');
-const notes = openDocuments(ring, 'notes', {
-  onError(error) {
-    if (Object(error).code !== 'forgotten') reportError(error); // The test ends with a logout.
-  },
-});
+const notes = openDocuments(ring, 'notes');
 window.stallSaving = () => {
   const insert = notes.collection.insert.bind(notes.collection);
   const resumed = new Promise<void>(resolve => (window.resumeSaving = resolve));
