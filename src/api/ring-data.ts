@@ -120,7 +120,6 @@ export abstract class RingData extends EventTarget {
       () => returned?.hasWrites ?? true,
     );
 
-    // Only the outcome is delayed. A function that waited would hold its turn, and conflict more often.
     return guard?.run([], () => tracked) ?? tracked;
   }
 

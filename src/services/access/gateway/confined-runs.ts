@@ -42,12 +42,13 @@ export interface ConfinedAction {
  *
  * 1. A call that the stack shows to be part of such an action is refused.
  * 2. Any other call does its work at once. It returns, or calls back, only when the runs that were under way at its
- *    start have ended. So none of them gets its rows, and none waits for a turn or a commit that is held back.
+ *    start have ended. So none of them gets its rows. In a transaction, that applies to each step with such rows.
  * 3. After `HOLD_MS` the call returns anyway, and the remaining runs are *exposed*: their writes, results and errors
  *    are discarded.
  * 4. An exposed run that goes on in the very task in which the call returns has waited for it, and is rejected as in 1.
  *    Any other one may just be slow. It stays undecided, and its client sends it again.
  * 5. Calls wait for the whole of that next run. Otherwise a page that keeps reading would starve a slow action.
+ * 6. If that run times out, and then goes on as in 4, the action is rejected when it comes again.
  */
 export function runConfined<T>(
   ring: Tabring,
@@ -66,8 +67,8 @@ class ConfinedRuns {
   readonly #ring: Tabring;
   readonly #scope: Scope;
   readonly #runs = new Set<Run>();
-  /** The ids of the actions whose last run was exposed, oldest first. */
-  readonly #exposed = new Map<string, true>();
+  /** By their ids, the actions whose last run was exposed, oldest first. An error is a refusal that came after the timeout. */
+  readonly #exposed = new Map<string, Error | null>();
 
   constructor(ring: Tabring) {
     this.#ring = ring;
@@ -75,19 +76,26 @@ class ConfinedRuns {
   }
 
   async run<T>(action: ConfinedAction, work: () => T): Promise<Awaited<T>> {
+    const refusal = this.#exposed.get(action.id);
     const run = new Run(action, this.#exposed.delete(action.id));
+    if (refusal) throw refusal;
+
     const end = (): void => {
       this.#runs.delete(run);
       run.ended.reach();
     };
     this.#runs.add(run);
     // A function that hangs must not delay calls after its transaction has timed out.
-    void run.tx.attempt?.ended.then(end);
+    void run.tx.attempt?.ended.then(() => {
+      run.hasTimedOut = this.#runs.has(run);
+      end();
+    });
 
     try {
       return await withFilter(run.tx, run.filter, () => this.#scope.run(work));
     } finally {
       end();
+      if (run.hasTimedOut && run.refusal) this.#noteExposed(run, run.refusal);
       run.checkExposure();
     }
   }
@@ -98,8 +106,12 @@ class ConfinedRuns {
     return new SuspectCall([...this.#runs], {
       environment: this.#ring.environment,
       isOfAction: this.#scope.isAround,
-      onExposed: ({ id }) => remember(this.#exposed, id, true, EXPOSED_COUNT_MAX),
+      onExposed: run => this.#noteExposed(run, null),
     });
+  }
+
+  #noteExposed({ id }: Run, refusal: Error | null): void {
+    remember(this.#exposed, id, refusal, EXPOSED_COUNT_MAX);
   }
 }
 
@@ -191,11 +203,15 @@ class SuspectCall implements CallGuard {
     const waitFor = ({ ended, isRepeated }: Run): Promise<unknown> =>
       isRepeated ? ended.reached : within(environment, ended.reached, HOLD_MS);
 
-    await Promise.all([...this.#suspects.keys()].filter(run => !run.isExposed).map(waitFor));
-    if (this.#suspects.size === 0) return;
+    const awaited = [...this.#suspects].filter(([run]) => !run.isExposed);
+    await Promise.all(awaited.map(([run]) => waitFor(run)));
+
+    const hanging = awaited.filter(([run]) => run.hasTimedOut);
+    if (this.#suspects.size === 0 && hanging.length === 0) return;
 
     // In a task of its own, nothing but this outcome can wake a run.
     await sleep(environment, 0);
+    for (const [run, name] of hanging) void run.expose(name);
     for (const [run, name] of this.#suspects) {
       onExposed(run);
       void run.expose(name);
@@ -211,6 +227,8 @@ class Run {
   /** Whether the run before it was exposed. */
   readonly isRepeated: boolean;
   readonly ended = new Deferred<void>();
+  /** Whether its transaction has ended before its function. */
+  hasTimedOut = false;
   /** What the run ends with, whatever its function does. */
   #failure: Error | null = null;
   /** The refusal of the call that is returning in this task. */
@@ -225,6 +243,11 @@ class Run {
 
   get isExposed(): boolean {
     return this.#failure !== null;
+  }
+
+  /** Set if the run has gone on in the task in which a call has returned. */
+  get refusal(): Error | null {
+    return this.#refusal ?? (this.#failure instanceof CollectionError ? this.#failure : null);
   }
 
   readonly filter: RowsFilter = (context, rows) => {

@@ -137,11 +137,15 @@ export function useIn(context: RowContext, tx: StoreTransaction): Use<Transactio
   return async work => {
     if (tx instanceof Draft) return await work(filtered(tx.rowsOf(context)));
 
-    transactionGuards.get(tx)?.use(context.name);
+    const guard = transactionGuards.get(tx);
+    guard?.use(context.name);
 
     const delay = delays.get(tx);
     if (delay) await delay;
-    return await context.use(rows => work(filtered(rows.in(tx))));
+
+    // The function of a transaction may pass rows on before it ends, so each step is guarded.
+    const using = context.use(rows => work(filtered(rows.in(tx))));
+    return await (guard?.run([], () => using) ?? using);
   };
 }
 

@@ -121,6 +121,10 @@ describe('an action with a group that reads without in(tx)', () => {
       await ring.transaction(async tx => void (found = await bills.in(tx).get('secret')));
       return found;
     },
+    'passed out': (bills, ring) =>
+      new Promise((resolve, reject) => {
+        ring.transaction(async tx => resolve(await bills.in(tx).get('secret'))).catch(reject);
+      }),
     thrown: (bills, ring) =>
       ring.transaction(async tx => {
         throw new Refusal((await bills.in(tx).get('secret'))!.who!);
@@ -313,7 +317,7 @@ describe('an action with a group that reads without in(tx)', () => {
     );
   });
 
-  it("delays neither the page's commits, nor its other transactions and subscriptions, nor the gateway", () => {
+  it("delays neither the page's single writes, nor its other transactions and subscriptions, nor the gateway", () => {
     const [begun, mayEnd] = [new Deferred<void>(), new Deferred<void>()];
     const runs: string[] = [];
     return story(
@@ -338,7 +342,7 @@ describe('an action with a group that reads without in(tx)', () => {
         const beganMs = ring.environment.now();
 
         const told: string[] = [];
-        const updated = ring.transaction(tx => bills.in(tx).update('secret', { day: 1 }));
+        const updated = bills.update('secret', { day: 1 });
         const observed = first(tell => bills.where({ id: 'secret' }).observe(tell));
         const stopEarly = bills.where({}).observe(() => told.push('after its end'));
         await ring.transaction(tx => collection(ring, 'rates').in(tx).put({ id: 'tax' }));
@@ -386,6 +390,25 @@ describe('an action with a group that reads without in(tx)', () => {
         expect(await bills.get('count')).to.include({ day: 25 });
       },
     ));
+
+  it('is rejected if it waits for its read only after other slow work', () => {
+    let runCount = 0;
+    return story(
+      async (_, __, bills, ring) => {
+        runCount += 1;
+        const reading = untraced(ring, () => bills.get('secret'));
+        await sleep(ring.environment, 6_000);
+        return await reading;
+      },
+      async (call, bills, { ring, errors }) => {
+        const code = await Promise.race([codeOf(call('copy')), sleep(ring.environment, 120_000)]);
+
+        expect([code, runCount]).to.deep.equal(['invalid-argument', 2]);
+        expect(String(errors.splice(0))).to.include('used bills outside its transaction');
+        expect(await bills.get('copy')).to.equal(undefined);
+      },
+    );
+  });
 
   it('commits a slow one in its second run, although the page keeps reading', () => {
     let runCount = 0;
