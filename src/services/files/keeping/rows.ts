@@ -64,6 +64,9 @@ export function isPinned(file: Pick<StoredFile, 'hasPin' | 'pinnedUntil'>): bool
   return file.hasPin || file.pinnedUntil !== null;
 }
 
+/** Hear of each lasting pin that this page writes, in any network. Its transaction has yet to commit, and may fail. */
+export const pinListeners = new Set<(id: FileId) => void>();
+
 /** The rows of one file within a transaction. */
 export class FileRows {
   readonly #rows: ReturnType<RowTransaction['partition']>;
@@ -120,6 +123,7 @@ export class FileRows {
 
   putPin(name: string): void {
     this.#rows.put(`p/${this.#id}/${name}`, true);
+    for (const listener of pinListeners) listener(this.#id);
   }
 
   async hasPin(): Promise<boolean> {

@@ -2,10 +2,10 @@ import { onAbort } from '../../../kit/waiting.ts';
 import type { FileId } from '../types.ts';
 import type { Use } from './holds.ts';
 import type { Context } from './port.ts';
-import { isInline, keepersOf, wholeHoldersOf, type FileRecord } from './record.ts';
+import { isInline, keepersOf, revived, wholeHoldersOf, type FileRecord } from './record.ts';
 import type { Roster } from './roster.ts';
 import { Routine, tolerate } from './routine.ts';
-import { FileRows, readRecord } from './rows.ts';
+import { FileRows, pinListeners, readRecord, type StoredFile } from './rows.ts';
 import { SKEW_MS } from './timing.ts';
 
 const CHECK_MS = 2_000;
@@ -22,6 +22,11 @@ export class SoleCopies {
   readonly #sending = new Map<FileId, Promise<void>>();
   /** The files that were added for an edit which has yet to pin them. */
   readonly #awaitingPin = new Set<FileId>();
+  /** The files whose notes can change without an event in this tab, for example when another browser pins one. */
+  readonly #polled = new Set<FileId>();
+  /** Those of them that lack a note only because nothing names them. */
+  readonly #unused = new Set<FileId>();
+  #polls: Routine | null = null;
   #checks: Routine | null = null;
   #release: (() => void) | null = null;
 
@@ -29,6 +34,11 @@ export class SoleCopies {
     this.#context = context;
     this.#roster = roster;
     onAbort(context.signal, () => this.#release?.());
+    if (!context.soleNotes) return;
+
+    const onPin = (id: FileId): void => this.#onPin(id);
+    pinListeners.add(onPin);
+    onAbort(context.signal, () => pinListeners.delete(onPin));
   }
 
   /** A new file gets its note without a further read, because its page may close at once. */
@@ -51,10 +61,7 @@ export class SoleCopies {
 
   /** Removes the notes of files that have become safe, or were freed, while no tab has watched them. */
   async reviewNotes(ids = this.#context.soleNotes?.ids() ?? []): Promise<void> {
-    for (const id of ids) {
-      if (await this.#isInUse(id)) this.#watch(id);
-      else this.delete(id);
-    }
+    for (const id of ids) await this.#review(id);
   }
 
   /** A freed file may stay on the disk for two days, but a logout need not wait for that. */
@@ -114,7 +121,33 @@ export class SoleCopies {
       if ([...disks.keys()].every(other => other === disk.id)) return;
     }
 
-    if ((await this.#isInUse(id)) && this.records.has(id)) this.#leaveNote(id);
+    await this.#review(id);
+  }
+
+  /** An undo can bring a file back into use. A known only copy gets its note at once, because a logout may follow. */
+  #onPin(id: FileId): void {
+    const { soleNotes } = this.#context;
+    if (!this.#mayNeedNote(id) || soleNotes?.has(id)) return;
+
+    if (this.#unused.has(id)) this.#leaveNote(id);
+    else if (soleNotes?.isNetworkShared()) this.#poll(id);
+  }
+
+  #mayNeedNote(id: FileId): boolean {
+    const { disk, vault } = this.#context;
+    return disk.file(id)?.retention === 'kept' && !vault?.loaded?.isStored(id);
+  }
+
+  /** Each file adds to the pause, so that many files cause no more reads than one. */
+  #poll(id: FileId): void {
+    const { port, signal } = this.#context;
+    this.#polls ??= new Routine(port.environment, signal, async () => {
+      await this.reviewNotes([...this.#polled]);
+      return this.#polled.size * CHECK_MS || Infinity;
+    });
+
+    if (!this.#polled.has(id)) this.#polls.runWithin(CHECK_MS);
+    this.#polled.add(id);
   }
 
   #leaveNote(id: FileId): void {
@@ -123,14 +156,33 @@ export class SoleCopies {
     this.#watch(id);
   }
 
-  /** Whether this is the only copy of a file that something names. The day for which each `add` pins its file does not count. */
-  async #isInUse(id: FileId): Promise<boolean> {
-    const { port, timing } = this.#context;
-    const { record, hasPin, pinnedUntil } = await port.transaction(tx =>
-      new FileRows(tx, id).all(),
-    );
-    if (!this.#isSole(id, record)) return false;
+  /** Makes a file's note agree with its rows. Resolves to whether this is the only copy of a file that is in use. */
+  async #review(id: FileId): Promise<boolean> {
+    const { port, soleNotes } = this.#context;
+    const hadNote = soleNotes?.has(id);
+    const file = await port.transaction(tx => new FileRows(tx, id).all());
 
+    // Until the file is dropped, a pin can revive it.
+    const record = file.record?.droppedAt === null ? revived(file.record) : file.record;
+    const isSole = this.#isSole(id, record) && !(record && isInline(record));
+    const isInUse = this.#isInUse(id, file);
+
+    if (isSole && !isInUse) {
+      this.#unused.add(id);
+      this.#poll(id);
+    } else {
+      this.#unused.delete(id);
+      this.#polled.delete(id);
+    }
+
+    if (isSole && isInUse) this.#leaveNote(id);
+    else if (hadNote) this.delete(id);
+    return isSole && isInUse;
+  }
+
+  /** Whether something names the file. The day for which each `add` pins its file does not count. */
+  #isInUse(id: FileId, { record, hasPin, pinnedUntil }: StoredFile): boolean {
+    const { port, timing } = this.#context;
     if (hasPin) this.#awaitingPin.delete(id);
 
     // A file that was entered anew is pinned for longer, because a merge may bring its pins.
@@ -176,7 +228,7 @@ export class SoleCopies {
     const { port, soleNotes } = this.#context;
     for (const id of this.#ids) {
       const isSole = soleNotes?.has(id)
-        ? await this.#isInUse(id)
+        ? await this.#review(id)
         : this.#isSole(id, await readRecord(port, id));
       if (isSole) return CHECK_MS;
 

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { DISKS } from '../../../../src/services/files/keeping/disk-row.ts';
 import { keepersOf } from '../../../../src/services/files/keeping/record.ts';
+import { partitionOf } from '../../../../src/services/files/keeping/rows.ts';
 import {
   checkTiming,
   DAY_MS,
@@ -524,6 +525,28 @@ describe('keeping files (on a model of the ring)', () => {
 
       await scene.pass(MINUTE_MS);
       expect([scene.holders.length, notes.size]).to.eql([1, 0]);
+    });
+
+    it('comes back when the file is pinned again, at once if this tab pins it', async () => {
+      const { browser, notes } = await leaveFile();
+      const ann = world.open(browser);
+      const [bob] = await scene.open(1, { space: 0 });
+      await scene.result(ann.keeping.free([ID]));
+      expect(notes.size).to.equal(0);
+
+      const pinned = ann.pin(ID, 'post').then(() => [...notes]);
+      expect(await scene.result(pinned)).to.eql([ID]);
+      expect([...notes]).to.eql([ID]);
+
+      await scene.result(ann.unpin(ID, 'post'));
+      expect(notes.size).to.equal(0);
+
+      // The model's tabs share a module, so Bob writes the row as a page of another browser would.
+      const pinning = bob!.port.transaction(async tx =>
+        tx.partition(partitionOf(ID)).put(`p/${ID}/post`, true),
+      );
+      await scene.result(pinning, 5_000);
+      expect([...notes]).to.eql([ID]);
     });
 
     it('is not left by the only browser of a network', async () => {
