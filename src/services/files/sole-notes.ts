@@ -10,6 +10,7 @@ export function soleNotesOf(ring: Tabring, onError: (error: unknown) => void): S
     isNetworkShared: () =>
       ring.vaultFiles !== null ||
       ring.snapshot().links.some(({ kind }) => kind !== 'local' && kind !== 'memory'),
+    hasVault: () => ring.vaultFiles !== null,
     ids: () => notesOf(ring, 'files'),
     has: id => localStorage.getItem(own + id) !== null,
     add(id) {

@@ -149,6 +149,7 @@ export interface Context {
 export interface SoleNotes {
   /** Whether this tab sees a vault or another browser, where the rows would outlast a logout. */
   isNetworkShared(): boolean;
+  hasVault(): boolean;
   ids(): FileId[];
   has(id: FileId): boolean;
   add(id: FileId): void;

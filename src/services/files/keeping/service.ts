@@ -87,6 +87,7 @@ export class Service {
 
   #onMembers(members: readonly PeerId[]): void {
     this.#steward.onMembers(members);
+    this.#sole.onMembers();
     this.#custodian.spreadSoleCopies();
   }
 
@@ -141,6 +142,7 @@ export class Service {
     // First, because a file that is in the vault is no sole copy.
     await this.#sole.uploadMissing().catch(() => this.#uploads.runWithin(0)); // That run reports a defect.
     const isDone = await this.#keeper.audit(inventory);
+    this.#sole.seekWitnesses();
     await this.#sole.reviewNotes();
     await this.#announceIfChanged();
     await scrub(this.#context, this.#note);

@@ -7,13 +7,20 @@ import type { Roster } from './roster.ts';
 import { Routine, tolerate } from './routine.ts';
 import { FileRows, pinListeners, readRecord, type StoredFile } from './rows.ts';
 import { SKEW_MS } from './timing.ts';
+import { Witnesses } from './witnesses.ts';
 
 const CHECK_MS = 2_000;
 
-/** The files that have not left this browser. They go to the vault, and meanwhile the page asks before it closes, and a logout refuses. */
+/**
+ * The files that have not left this browser. They go to the vault, and meanwhile the page asks before it closes, and a logout refuses.
+ *
+ * A logout also refuses for a file that the network's vault lacks, while its other holders are absent: they may have logged
+ * out. So the holder that stays longest has the note. Without a vault this would hold for every file, so records count there.
+ */
 export class SoleCopies {
   readonly #context: Context;
   readonly #roster: Roster;
+  readonly #witnesses: Witnesses;
   /** The last known record of each. */
   readonly records = new Map<FileId, FileRecord>();
   /** Those of which the page is told. */
@@ -33,12 +40,16 @@ export class SoleCopies {
   constructor(context: Context, roster: Roster) {
     this.#context = context;
     this.#roster = roster;
+    this.#witnesses = new Witnesses(context, roster, id => this.#poll(id, 0));
     onAbort(context.signal, () => this.#release?.());
     if (!context.soleNotes) return;
 
     const onPin = (id: FileId): void => this.#onPin(id);
     pinListeners.add(onPin);
     onAbort(context.signal, () => pinListeners.delete(onPin));
+
+    const stopWatching = context.disk.watch(id => this.#pollIfOutsideVault(id));
+    onAbort(context.signal, stopWatching);
   }
 
   /** A new file gets its note without a further read, because its page may close at once. */
@@ -52,7 +63,7 @@ export class SoleCopies {
   /** Takes note of a file's latest record. */
   note(id: FileId, record: FileRecord): void {
     const { port, holdPage, unsent, signal } = this.#context;
-    if (signal.aborted || !this.#isSole(id, record)) return this.delete(id);
+    if (signal.aborted || !this.#isSole(id, record)) return this.#onListedCopy(id);
 
     this.records.set(id, record);
     if (holdPage !== undefined || unsent?.isShown()) this.#watch(id);
@@ -62,6 +73,18 @@ export class SoleCopies {
   /** Removes the notes of files that have become safe, or were freed, while no tab has watched them. */
   async reviewNotes(ids = this.#context.soleNotes?.ids() ?? []): Promise<void> {
     for (const id of ids) await this.#review(id);
+  }
+
+  /** Looks for the other holders of each kept file that the vault lacks. */
+  seekWitnesses(): void {
+    if (!this.#context.soleNotes?.hasVault()) return;
+
+    for (const { id } of this.#context.disk.files()) this.#pollIfOutsideVault(id);
+  }
+
+  /** A disk that has arrived may have some of the noted files. */
+  onMembers(): void {
+    this.#polls?.runWithin(0);
   }
 
   /** A freed file may stay on the disk for two days, but a logout need not wait for that. */
@@ -78,6 +101,19 @@ export class SoleCopies {
     // A closed disk seems to lack every file.
     if (!signal.aborted) soleNotes?.delete(id);
 
+    this.#unwatch(id);
+    this.#pollIfOutsideVault(id);
+  }
+
+  /** Like `delete`, where only a record tells of the other copy. Beside a vault, the note waits for a witness. */
+  #onListedCopy(id: FileId): void {
+    if (!this.#isOutsideVault(id)) return this.delete(id);
+
+    this.#unwatch(id);
+    this.#pollIfOutsideVault(id);
+  }
+
+  #unwatch(id: FileId): void {
     this.records.delete(id);
     this.#awaitingPin.delete(id);
     if (this.#ids.delete(id)) this.#tell();
@@ -138,15 +174,25 @@ export class SoleCopies {
     return disk.file(id)?.retention === 'kept' && !vault?.loaded?.isStored(id);
   }
 
+  #isOutsideVault(id: FileId): boolean {
+    const { disk, soleNotes } = this.#context;
+    return !!soleNotes?.hasVault() && this.#mayNeedNote(id) && disk.file(id)?.missing === 0;
+  }
+
+  #pollIfOutsideVault(id: FileId): void {
+    if (!this.#isOutsideVault(id)) this.#witnesses.delete(id);
+    else if (!this.#witnesses.has(id)) this.#poll(id);
+  }
+
   /** Each file adds to the pause, so that many files cause no more reads than one. */
-  #poll(id: FileId): void {
+  #poll(id: FileId, delayMs = CHECK_MS): void {
     const { port, signal } = this.#context;
     this.#polls ??= new Routine(port.environment, signal, async () => {
       await this.reviewNotes([...this.#polled]);
       return this.#polled.size * CHECK_MS || Infinity;
     });
 
-    if (!this.#polled.has(id)) this.#polls.runWithin(CHECK_MS);
+    if (!this.#polled.has(id)) this.#polls.runWithin(delayMs);
     this.#polled.add(id);
   }
 
@@ -158,26 +204,47 @@ export class SoleCopies {
 
   /** Makes a file's note agree with its rows. Resolves to whether this is the only copy of a file that is in use. */
   async #review(id: FileId): Promise<boolean> {
-    const { port, soleNotes } = this.#context;
+    const { port, soleNotes, signal } = this.#context;
     const hadNote = soleNotes?.has(id);
     const file = await port.transaction(tx => new FileRows(tx, id).all());
 
     // Until the file is dropped, a pin can revive it.
     const record = file.record?.droppedAt === null ? revived(file.record) : file.record;
     const isSole = this.#isSole(id, record) && !(record && isInline(record));
+    const isLast = isSole || (await this.#mayBeLast(id, record));
     const isInUse = this.#isInUse(id, file);
+    if (signal.aborted) return false;
 
-    if (isSole && !isInUse) {
-      this.#unused.add(id);
-      this.#poll(id);
-    } else {
-      this.#unused.delete(id);
+    if (isLast && !isInUse) this.#unused.add(id);
+    else this.#unused.delete(id);
+
+    if (isSole && isInUse) {
       this.#polled.delete(id);
+      this.#leaveNote(id);
+      return true;
     }
 
-    if (isSole && isInUse) this.#leaveNote(id);
-    else if (hadNote) this.delete(id);
-    return isSole && isInUse;
+    if (isLast) this.#poll(id);
+    else this.#polled.delete(id);
+
+    if (isLast && isInUse) soleNotes?.add(id);
+    else if (hadNote) soleNotes?.delete(id);
+
+    if (hadNote) this.#unwatch(id);
+    return false;
+  }
+
+  /** Whether the vault lacks the file, and none of its other holders answers. */
+  async #mayBeLast(id: FileId, record: FileRecord | null): Promise<boolean> {
+    const { soleNotes, vault } = this.#context;
+    this.#witnesses.delete(id);
+    if (record?.droppedAt !== null || record.copies === 1 || isInline(record)) return false;
+    if (!this.#isOutsideVault(id)) return false;
+
+    // The server is not asked again and again about a noted file. Only a present holder could upload it.
+    if (!soleNotes?.has(id) && (await (await vault?.load())?.has(id, record.size))) return false;
+
+    return !(await this.#witnesses.find(id, record));
   }
 
   /** Whether something names the file. The day for which each `add` pins its file does not count. */
@@ -232,7 +299,7 @@ export class SoleCopies {
         : this.#isSole(id, await readRecord(port, id));
       if (isSole) return CHECK_MS;
 
-      this.delete(id);
+      this.#onListedCopy(id);
     }
     return Infinity;
   }

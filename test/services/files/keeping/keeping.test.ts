@@ -549,6 +549,51 @@ describe('keeping files (on a model of the ring)', () => {
       expect([...notes]).to.eql([ID]);
     });
 
+    /** Ann and Bob are present, and both keep the file. */
+    async function shareFile({ hasFullVault }: { hasFullVault: boolean }) {
+      const browsers = [world.addBrowser(scene.store), world.addBrowser(scene.store)];
+      for (const browser of browsers) Object.assign(browser, { hasFullVault, soleIds: new Set() });
+
+      const [ann] = browsers.map(browser => world.open(browser));
+      await scene.pass(5_000);
+      await scene.addPinned(ann!);
+      expect(scene.holders).to.have.length(2);
+
+      return { browsers, counts: () => browsers.map(({ soleIds }) => soleIds!.size) };
+    }
+
+    it('goes to the holder that stays longest, if the vault lacks the file', async () => {
+      const { browsers, counts } = await shareFile({ hasFullVault: true });
+      const [ann, bob] = browsers;
+      expect(counts()).to.eql([0, 0]);
+
+      world.close(ann!);
+      await scene.pass(8_000);
+      expect(counts()).to.eql([0, 1]);
+
+      world.close(bob!);
+      world.open(bob!);
+      for (let step = 0; step < 100; step++) {
+        await scene.pass(100);
+        expect(counts()).to.eql([0, 1]);
+      }
+
+      world.open(ann!);
+      await scene.pass(10_000);
+      expect(counts()).to.eql([0, 0]);
+
+      world.close(bob!);
+      await scene.pass(8_000);
+      expect(counts()).to.eql([1, 0]);
+    });
+
+    it('is not left for an absent keeper in a network without a vault', async () => {
+      const { browsers, counts } = await shareFile({ hasFullVault: false });
+      world.close(browsers[0]!);
+      await scene.pass(HOUR_MS);
+      expect(counts()).to.eql([0, 0]);
+    });
+
     it('is not left by the only browser of a network', async () => {
       expect((await leaveFile({ hasCompany: false })).notes.size).to.equal(0);
     });

@@ -33,6 +33,8 @@ export interface Browser extends Voter {
   space: number;
   /** The files for which a logout refuses. Without it, the browser keeps no notes. */
   soleIds?: Set<string>;
+  /** Its notes take the network to have a vault, which has no file. */
+  hasFullVault?: boolean;
   /** The first one serves the disk. */
   readonly tabs: Tab[];
 }
@@ -96,6 +98,7 @@ export class Tab {
     const { soleIds, space } = browser;
     const soleNotes = soleIds && {
       isNetworkShared: () => false,
+      hasVault: () => browser.hasFullVault ?? false,
       ids: () => [...soleIds],
       has: (id: string) => soleIds.has(id),
       add: (id: string) => void soleIds.add(id),
