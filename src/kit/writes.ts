@@ -17,6 +17,7 @@ export {
   type Unsent,
 } from '../api/lifecycle/open-writes.ts';
 export {
+  beforeLogout,
   findHeldWork,
   holdEdits,
   notePrefixesOf,

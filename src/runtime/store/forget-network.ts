@@ -8,7 +8,13 @@ import { keyMemoryNameOf } from '../secrets/key-memory.ts';
 import { withinDeadline } from './deadline.ts';
 import { Deletions } from './deletions.ts';
 import { announceForget, forgetNameOf } from './forget-notice.ts';
-import { findHeldWork, notesOf, saveHeldEdits, type HeldKind } from './held-edits.ts';
+import {
+  findHeldWork,
+  notesOf,
+  reviewNotesOf,
+  saveHeldEdits,
+  type HeldKind,
+} from './held-edits.ts';
 import { deleteLayerStorage, storagePrefixOf } from './layer-storage.ts';
 import { noteLogout } from './logouts.ts';
 import { dropKeeper, readMarkNote } from './mark-note.ts';
@@ -148,6 +154,7 @@ export async function countHeld(network: string): Promise<number> {
 async function checkDispensable(network: string): Promise<void> {
   const owner = { storagePrefix: storagePrefixOf(network) };
   await withinDeadline('saving the last edits', saveHeldEdits(owner));
+  await reviewNotesOf(owner);
   const held = await findHeldWork(owner);
 
   const { pending, rejected, files } = await countUnsent(network);

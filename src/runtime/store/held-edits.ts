@@ -14,6 +14,7 @@ import { tryStorage } from '../web-storage.ts';
 
 /** A registered symbol, because a layer may come from another bundle than its ring. */
 const REGISTRY = Symbol.for('tabring/held-edits');
+const REVIEWS = Symbol.for('tabring/note-reviews');
 
 /** A running tab saves a batch of text within five seconds. */
 const PATIENCE_MS = 6_000;
@@ -63,6 +64,23 @@ export function holdEdits(owner: EditOwner, save?: Save): () => void {
 /** Saves the edits that this page holds for the outbox of `owner`. */
 export async function saveHeldEdits(owner: EditOwner): Promise<void> {
   await Promise.all(holdsOf(owner).flatMap(({ save }) => save?.() ?? []));
+}
+
+function reviews(): Map<() => Promise<void>, EditOwner> {
+  const scope = globalThis as { [REVIEWS]?: Map<() => Promise<void>, EditOwner> };
+  return (scope[REVIEWS] ??= new Map());
+}
+
+/** Lets a layer bring its notes up to date before a logout in this page reads them. Returns a function that ends this. */
+export function beforeLogout(owner: EditOwner, review: () => Promise<void>): () => void {
+  reviews().set(review, owner);
+  return () => void reviews().delete(review);
+}
+
+export async function reviewNotesOf({ storagePrefix }: EditOwner): Promise<void> {
+  for (const [review, owner] of reviews()) {
+    if (owner.storagePrefix === storagePrefix) await review();
+  }
 }
 
 /** How the keys of a layer's notes begin. The layer chooses their scope, names and values. `own` begins those of `owner`. */

@@ -1,5 +1,5 @@
 import type { Tabring } from '../../index.ts';
-import { notePrefixesOf, notesOf } from '../../kit/writes.ts';
+import { beforeLogout, notePrefixesOf, notesOf } from '../../kit/writes.ts';
 import type { SoleNotes } from './keeping/port.ts';
 
 /** The notes in local storage for which `Tabring.forget` refuses. Only for a ring that has a `storagePrefix`. */
@@ -11,6 +11,7 @@ export function soleNotesOf(ring: Tabring, onError: (error: unknown) => void): S
       ring.vaultFiles !== null ||
       ring.snapshot().links.some(({ kind }) => kind !== 'local' && kind !== 'memory'),
     hasVault: () => ring.vaultFiles !== null,
+    beforeLogout: review => beforeLogout(ring, review),
     ids: () => notesOf(ring, 'files'),
     has: id => localStorage.getItem(own + id) !== null,
     add(id) {

@@ -150,6 +150,8 @@ export interface SoleNotes {
   /** Whether this tab sees a vault or another browser, where the rows would outlast a logout. */
   isNetworkShared(): boolean;
   hasVault(): boolean;
+  /** A logout in this page awaits `review`, until the returned function is called. */
+  beforeLogout(review: () => Promise<void>): () => void;
   ids(): FileId[];
   has(id: FileId): boolean;
   add(id: FileId): void;

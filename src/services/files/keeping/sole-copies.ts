@@ -1,4 +1,4 @@
-import { onAbort } from '../../../kit/waiting.ts';
+import { onAbort, sleep } from '../../../kit/waiting.ts';
 import type { FileId } from '../types.ts';
 import type { Use } from './holds.ts';
 import type { Context } from './port.ts';
@@ -10,6 +10,9 @@ import { SKEW_MS } from './timing.ts';
 import { Witnesses } from './witnesses.ts';
 
 const CHECK_MS = 2_000;
+
+/** A logout needs no connection, so it waits no longer than this for a last review. */
+const LOGOUT_MS = 6_000;
 
 /**
  * The files that have not left this browser. They go to the vault, and meanwhile the page asks before it closes, and a logout refuses.
@@ -50,6 +53,9 @@ export class SoleCopies {
 
     const stopWatching = context.disk.watch(id => this.#pollIfOutsideVault(id));
     onAbort(context.signal, stopWatching);
+
+    const stopReviewing = context.soleNotes.beforeLogout(() => this.#reviewForLogout());
+    onAbort(context.signal, stopReviewing);
   }
 
   /** A new file gets its note without a further read, because its page may close at once. */
@@ -111,6 +117,18 @@ export class SoleCopies {
 
     this.#unwatch(id);
     this.#pollIfOutsideVault(id);
+  }
+
+  /** The last other holder may have logged out since the last probe. */
+  async #reviewForLogout(): Promise<void> {
+    const { port, soleNotes, signal } = this.#context;
+    const review = async (): Promise<void> => {
+      await this.#witnesses.probe();
+      await this.reviewNotes([...this.#polled].filter(id => !soleNotes?.has(id)));
+    };
+
+    const patience = sleep(port.environment, LOGOUT_MS, signal);
+    await Promise.race([review(), patience]).catch(tolerate(port.environment));
   }
 
   #unwatch(id: FileId): void {

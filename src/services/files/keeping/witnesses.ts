@@ -22,7 +22,7 @@ export class Witnesses {
     this.#context = context;
     this.#roster = roster;
     this.#onGone = onGone;
-    this.#probes = new Routine(context.port.environment, context.signal, () => this.#probe());
+    this.#probes = new Routine(context.port.environment, context.signal, () => this.probe());
   }
 
   has(id: FileId): boolean {
@@ -49,7 +49,7 @@ export class Witnesses {
   }
 
   /** The roster shares its probes, so each disk is asked once for all its files. */
-  async #probe(): Promise<number> {
+  async probe(): Promise<number> {
     const probes = [...this.#holders].map(async ([id, holder]) => {
       if (await this.#roster.probe(holder)) return;
 

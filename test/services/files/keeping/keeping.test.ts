@@ -587,6 +587,15 @@ describe('keeping files (on a model of the ring)', () => {
       expect(counts()).to.eql([1, 0]);
     });
 
+    it('is there for a logout that follows that of the other holder at once', async () => {
+      const { browsers, counts } = await shareFile({ hasFullVault: true });
+      world.close(browsers[0]!);
+      await scene.pass(1_000);
+
+      const reviewed = browsers[1]!.tabs[0]!.beforeLogout().then(counts);
+      expect(await scene.result(reviewed)).to.eql([0, 1]);
+    });
+
     it('is not left for an absent keeper in a network without a vault', async () => {
       const { browsers, counts } = await shareFile({ hasFullVault: false });
       world.close(browsers[0]!);

@@ -73,6 +73,8 @@ export class Tab {
   handler: ((payload: Value) => Promise<Value>) | null = null;
   onMembers: ((members: readonly PeerId[]) => void) | null = null;
   onLineage: (() => void) | null = null;
+  /** What a logout in this tab awaits before it reads the notes. */
+  beforeLogout: () => Promise<void> = async () => {};
   /** Makes this tab the one that serves the disk. */
   serve: () => void = () => {};
   readonly #world: Surroundings;
@@ -99,6 +101,10 @@ export class Tab {
     const soleNotes = soleIds && {
       isNetworkShared: () => false,
       hasVault: () => browser.hasFullVault ?? false,
+      beforeLogout: (review: () => Promise<void>) => {
+        this.beforeLogout = review;
+        return () => {};
+      },
       ids: () => [...soleIds],
       has: (id: string) => soleIds.has(id),
       add: (id: string) => void soleIds.add(id),
