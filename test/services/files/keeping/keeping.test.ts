@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { DISKS } from '../../../../src/services/files/keeping/disk-row.ts';
 import { keepersOf } from '../../../../src/services/files/keeping/record.ts';
+import { partitionOf } from '../../../../src/services/files/keeping/rows.ts';
 import {
   checkTiming,
   DAY_MS,
@@ -524,6 +525,82 @@ describe('keeping files (on a model of the ring)', () => {
 
       await scene.pass(MINUTE_MS);
       expect([scene.holders.length, notes.size]).to.eql([1, 0]);
+    });
+
+    it('comes back when the file is pinned again, at once if this tab pins it', async () => {
+      const { browser, notes } = await leaveFile();
+      const ann = world.open(browser);
+      const [bob] = await scene.open(1, { space: 0 });
+      await scene.result(ann.keeping.free([ID]));
+      expect(notes.size).to.equal(0);
+
+      const pinned = ann.pin(ID, 'post').then(() => [...notes]);
+      expect(await scene.result(pinned)).to.eql([ID]);
+      expect([...notes]).to.eql([ID]);
+
+      await scene.result(ann.unpin(ID, 'post'));
+      expect(notes.size).to.equal(0);
+
+      // The model's tabs share a module, so Bob writes the row as a page of another browser would.
+      const pinning = bob!.port.transaction(async tx =>
+        tx.partition(partitionOf(ID)).put(`p/${ID}/post`, true),
+      );
+      await scene.result(pinning, 5_000);
+      expect([...notes]).to.eql([ID]);
+    });
+
+    /** Ann and Bob are present, and both keep the file. */
+    async function shareFile({ hasFullVault }: { hasFullVault: boolean }) {
+      const browsers = [world.addBrowser(scene.store), world.addBrowser(scene.store)];
+      for (const browser of browsers) Object.assign(browser, { hasFullVault, soleIds: new Set() });
+
+      const [ann] = browsers.map(browser => world.open(browser));
+      await scene.pass(5_000);
+      await scene.addPinned(ann!);
+      expect(scene.holders).to.have.length(2);
+
+      return { browsers, counts: () => browsers.map(({ soleIds }) => soleIds!.size) };
+    }
+
+    it('goes to the holder that stays longest, if the vault lacks the file', async () => {
+      const { browsers, counts } = await shareFile({ hasFullVault: true });
+      const [ann, bob] = browsers;
+      expect(counts()).to.eql([0, 0]);
+
+      world.close(ann!);
+      await scene.pass(8_000);
+      expect(counts()).to.eql([0, 1]);
+
+      world.close(bob!);
+      world.open(bob!);
+      for (let step = 0; step < 100; step++) {
+        await scene.pass(100);
+        expect(counts()).to.eql([0, 1]);
+      }
+
+      world.open(ann!);
+      await scene.pass(10_000);
+      expect(counts()).to.eql([0, 0]);
+
+      world.close(bob!);
+      await scene.pass(8_000);
+      expect(counts()).to.eql([1, 0]);
+    });
+
+    it('is there for a logout that follows that of the other holder at once', async () => {
+      const { browsers, counts } = await shareFile({ hasFullVault: true });
+      world.close(browsers[0]!);
+      await scene.pass(1_000);
+
+      const reviewed = browsers[1]!.tabs[0]!.beforeLogout().then(counts);
+      expect(await scene.result(reviewed)).to.eql([0, 1]);
+    });
+
+    it('is not left for an absent keeper in a network without a vault', async () => {
+      const { browsers, counts } = await shareFile({ hasFullVault: false });
+      world.close(browsers[0]!);
+      await scene.pass(HOUR_MS);
+      expect(counts()).to.eql([0, 0]);
     });
 
     it('is not left by the only browser of a network', async () => {

@@ -33,6 +33,8 @@ export interface Browser extends Voter {
   space: number;
   /** The files for which a logout refuses. Without it, the browser keeps no notes. */
   soleIds?: Set<string>;
+  /** Its notes take the network to have a vault, which has no file. */
+  hasFullVault?: boolean;
   /** The first one serves the disk. */
   readonly tabs: Tab[];
 }
@@ -71,6 +73,8 @@ export class Tab {
   handler: ((payload: Value) => Promise<Value>) | null = null;
   onMembers: ((members: readonly PeerId[]) => void) | null = null;
   onLineage: (() => void) | null = null;
+  /** What a logout in this tab awaits before it reads the notes. */
+  beforeLogout: () => Promise<void> = async () => {};
   /** Makes this tab the one that serves the disk. */
   serve: () => void = () => {};
   readonly #world: Surroundings;
@@ -96,6 +100,11 @@ export class Tab {
     const { soleIds, space } = browser;
     const soleNotes = soleIds && {
       isNetworkShared: () => false,
+      hasVault: () => browser.hasFullVault ?? false,
+      beforeLogout: (review: () => Promise<void>) => {
+        this.beforeLogout = review;
+        return () => {};
+      },
       ids: () => [...soleIds],
       has: (id: string) => soleIds.has(id),
       add: (id: string) => void soleIds.add(id),
