@@ -1,2 +1,2 @@
 /** The version in `package.json`, which a page cannot read. */
-export const RELEASE = '0.9.0';
+export const RELEASE = '0.10.0';
