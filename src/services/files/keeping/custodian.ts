@@ -85,7 +85,7 @@ export class Custodian {
         return entered;
       }, options);
     });
-    this.#sole.onAdded(file.id, record, file);
+    this.#sole.notes?.onAdded(file.id, record, file);
     this.spread(file.id, record);
     const recruiting = new Promise(resolve => {
       const onEntered = (keeper: string): void => {

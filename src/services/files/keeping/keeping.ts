@@ -117,7 +117,7 @@ export class Keeping {
   async free(ids: readonly FileId[], options: CallOptions = {}): Promise<void> {
     await freeFiles(this.#context, this.#roster, ids, options);
     for (const id of ids) if (!copyOf(this.#context.disk, id)) this.#sole.delete(id);
-    await this.#sole.reviewFreed(ids);
+    await this.#sole.notes?.onFreed(ids);
   }
 
   /** The files that only holds keep, or nothing. */

@@ -87,7 +87,7 @@ export class Service {
 
   #onMembers(members: readonly PeerId[]): void {
     this.#steward.onMembers(members);
-    this.#sole.onMembers();
+    this.#sole.notes?.onMembers();
     this.#custodian.spreadSoleCopies();
   }
 
@@ -142,8 +142,7 @@ export class Service {
     // First, because a file that is in the vault is no sole copy.
     await this.#sole.uploadMissing().catch(() => this.#uploads.runWithin(0)); // That run reports a defect.
     const isDone = await this.#keeper.audit(inventory);
-    this.#sole.seekWitnesses();
-    await this.#sole.reviewNotes();
+    await this.#sole.notes?.audit();
     await this.#announceIfChanged();
     await scrub(this.#context, this.#note);
     return Math.min(timing.auditMs, timing.scrubMs, isDone ? Infinity : AUDIT_RETRY_MS);
