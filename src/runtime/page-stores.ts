@@ -22,7 +22,10 @@ import {
   placeOf,
   type LockedStoreClaim,
 } from './store/store-claims.ts';
-import { unlessAborted } from './wait.ts';
+import { Deferred, unlessAborted } from './wait.ts';
+
+/** A tab that is suspended in a transaction blocks every read of its store. */
+const LOOK_MS = 3_000;
 
 export type PageStoresOptions = {
   readonly network: string;
@@ -142,6 +145,19 @@ export class PageStores implements BrowserStores<HostedPeer> {
   async readOthers(own: PeerId): Promise<readonly Pick<StoreImage, 'records'>[]> {
     const { network, store } = this.#options;
     return store.isOnDisk ? readOtherStores(network, own) : [];
+  }
+
+  async otherLineages(own: PeerId): Promise<string[]> {
+    const { network, store, clock } = this.#options;
+    if (!store.isOnDisk) return [];
+
+    const others = (await listStores(network)).filter(peer => peer !== own);
+    const givenUp = new Deferred<never[]>();
+    const cancel = clock.after(LOOK_MS, () => givenUp.reach([]));
+
+    const reading = Promise.all(others.map(peer => placeOf(network, peer)));
+    const places = await Promise.race([reading, givenUp.reached]).finally(cancel);
+    return places.flatMap(place => (place ? lineageIdOf(place.terms) : []));
   }
 
   async retire(lineage: string): Promise<void> {

@@ -89,6 +89,11 @@ export class SimulatedStores implements BrowserStores<SimulatedOwnPeer> {
     return this.#others().flatMap(host => (host.isSetAside ? [] : imageOf(host)));
   }
 
+  async otherLineages(): Promise<string[]> {
+    const places = this.#others().map(host => placeOf(host));
+    return places.flatMap(place => (place ? lineageIdOf(place.terms) : []));
+  }
+
   async retire(lineage: string): Promise<void> {
     for (const host of [this.#page.host, ...this.#others()]) {
       const place = placeOf(host);

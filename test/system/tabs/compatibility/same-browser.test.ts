@@ -4,7 +4,7 @@ import type { Collection } from '../../../../src/services/collections/index.ts';
 import { OLD, withRelease } from '../../releases/page.ts';
 import type { Tab } from '../harness.ts';
 import type {} from '../pages/collections.ts';
-import { get, idOf, openJoined, put, ringPath } from '../rings.ts';
+import { get, idOf, openJoined, put, ringPath, withServer } from '../rings.ts';
 import { suspend } from '../suspend.ts';
 
 /* Goal: a tab of the last release and today's share the databases and the locks of one browser. */
@@ -81,6 +81,19 @@ describe('in one browser', { concurrency: 2 }, () => {
       }),
     );
   }
+
+  it('today’s tab has the data of an open tab of the last release while the server is down', () =>
+    withRelease('20463286', { profile: true, signaling: true }, async (browser, lab) => {
+      const query = withServer(lab);
+      const first = await openJoined(browser, `${OLD}?${new URLSearchParams(query)}`);
+      await put(first, 'note', 'of the first');
+      await lab.stopSignaling();
+
+      const second = await openJoined(browser, ringPath(query));
+      assert.equal(await get(second, 'note'), 'of the first');
+      await put(second, 'note', 'of the second');
+      assert.equal(await get(first, 'note'), 'of the second');
+    }));
 
   for (const [title, holderPath, waiterPath] of [
     [

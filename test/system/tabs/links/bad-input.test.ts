@@ -99,9 +99,12 @@ describe('joining through a signaling address', () => {
       await Promise.all(NO_SERVERS.map(tryToJoin));
     }));
 
-  long(it)('that is none does no harm to tabs of one browser that find each other', () =>
+  it('that is none does no harm to tabs of one browser that find each other', () =>
     withBrowser({}, async browser => {
       const tabs = await openRing(browser, 2);
+      // Only a network's first write needs the server. A tab without one leaves no note of that write.
+      await put(tabs[0]!, 'greeting', 'first');
+
       const server = serveHttp((_, response) => void response.end('<h1>Welcome</h1>'));
       await whileServing(server, async signaling => {
         tabs.push(await openPeer(browser, { signaling }));
@@ -109,8 +112,7 @@ describe('joining through a signaling address', () => {
         await put(tabs[2]!, 'greeting', 'hello');
         assert.equal(await get(tabs[0]!, 'greeting'), 'hello');
       });
-    }),
-  );
+    }));
 });
 
 /** The number of bytes stored under each key, or what the read ended with. */
