@@ -46,6 +46,21 @@ const FOLDER: Place = {
   },
 };
 
+/** Starts a server that is killed before this step. Null if the step is part of the start, as the first three are with a database. */
+async function startUntil(
+  step: number,
+  kind: Place,
+  place: string,
+): Promise<SignalingProcess | null> {
+  const options = { port: 0, host: '127.0.0.1', args: ['--vaults', place], command };
+  try {
+    return await SignalingProcess.start({ ...options, env: { KILL_AT: String(step) } });
+  } catch (error) {
+    if (kind === FOLDER || step > 3) throw error;
+    return null;
+  }
+}
+
 async function replaceLog(server: SignalingProcess, onCommit: () => void): Promise<void> {
   const tab = await VaultClient.join(server, HELLO);
   const replaces = (await tab.load()).records.at(-1)?.subarray(-TAG_BYTES) ?? null;
@@ -81,15 +96,8 @@ async function killAtEachStep(t: TestContext, kind: Place, hasLog: boolean): Pro
   for (let step = 1; step < 40; step++) {
     const place = await kind.create();
     await visit(await storageAt(t, place), async log => hasLog && fill(log, 1));
-    const options = { port: 0, host: '127.0.0.1', args: ['--vaults', place] };
-    const env = { KILL_AT: String(step) };
     let [isCommitting, isCommitted] = [false, false];
-    // With a database, the first steps are those of the start.
-    const server = await SignalingProcess.start({ ...options, command, env }).catch(
-      (error: unknown) => {
-        if (kind === FOLDER || step > 3) throw error;
-      },
-    );
+    const server = await startUntil(step, kind, place);
     if (!server) continue;
     try {
       await replaceLog(server, () => (isCommitting = true));
@@ -124,15 +132,15 @@ async function killEachChange(
   kind: Place,
   end: 'changed' | 'deleted',
 ): Promise<void> {
-  for (let step = kind === FOLDER ? 1 : 3; step < 40; step++) {
+  for (let step = 1; step < 40; step++) {
     const place = await kind.create();
     const record = await visit(await storageAt(t, place), async log => {
       await log.replace(NEXT, { isEnd: false, format: 2 });
       await log.files.put(A + A, NEXT);
       return log.read(1);
     });
-    const options = { port: 0, host: '127.0.0.1', args: ['--vaults', place], command };
-    const server = await SignalingProcess.start({ ...options, env: { KILL_AT: String(step) } });
+    const server = await startUntil(step, kind, place);
+    if (!server) continue;
     let isDone = false;
     try {
       const tab = await VaultClient.join(server, HELLO);

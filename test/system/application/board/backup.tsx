@@ -2,7 +2,7 @@ import { Tabring } from 'tabring';
 import { NETWORK } from './use-ring.ts';
 
 interface BackupProps {
-  readonly ring: Tabring;
+  readonly ring: Tabring | null;
   readonly onProblem: (error: unknown) => void;
 }
 
@@ -17,9 +17,11 @@ async function save(ring: Tabring): Promise<void> {
 export function Backup({ ring, onProblem }: BackupProps) {
   return (
     <p>
-      <button type="button" onClick={() => void save(ring).catch(onProblem)}>
-        Save a backup
-      </button>
+      {ring && (
+        <button type="button" onClick={() => void save(ring).catch(onProblem)}>
+          Save a backup
+        </button>
+      )}
       <label>
         Import a backup
         <input

@@ -14,7 +14,15 @@ export function Board() {
   const [savingCount, setSavingCount] = useState(0);
   useEffect(() => (ring ? observeLists(ring, setLists) : undefined), [ring]);
 
-  if (!ring) return <p role="status">{problems.length > 0 ? problems.join() : 'Opening…'}</p>;
+  // A new device waits for a browser with the data. If that is lost, a backup ends the wait.
+  if (!ring) {
+    return (
+      <>
+        <p role="status">{problems.length > 0 ? problems.join() : 'Opening…'}</p>
+        <Backup ring={null} onProblem={onProblem} />
+      </>
+    );
+  }
 
   const saved = async (change: Promise<void>) => {
     setSavingCount(count => count + 1);

@@ -138,6 +138,7 @@ describe('a suspended tab that keeps its locks', { concurrency: 2 }, () => {
       const one = await openPeer(browser, withServer(lab));
       const two = await openPeer(browser, withServer(lab), await browser.newContext());
       await untilPerfect([one, two]);
+      await put(one, 'greeting', 'first'); // A network's first write needs the server.
       const before = await runOf(two);
       await lab.stopSignaling();
 
