@@ -48,7 +48,7 @@ export class Editor {
   constructor(group: Scene, ring: Tabring, onError: (error: unknown) => void) {
     [this.#group, this.#ring] = [group, ring];
     this.notes = openDocuments(ring, 'notes', { onError });
-    this.notes.collection.where({}).observe(rows => this.#onCommitted(rows), { size: 1_000 });
+    this.notes.collection.where({}).observe(rows => this.#onCommitted(rows), { optimistic: false });
     this.#open();
   }
 

@@ -430,12 +430,15 @@ class Life {
   /** A short visit may leave before its answers are due, but none of them may be a refusal. */
   #checkAnswers(tab: Tab, answers: Answers, isPatient: boolean): void {
     const { read = 'ok', deletion } = answers;
-    // The row may be one whose insertion is rejected, or that another browser has changed.
-    const isShared = this.#ledger.edits.some(
+    // The row may be one whose insertion is rejected, or that another browser has changed. An old folder also takes the
+    // browser's own change back.
+    const mayDiffer = this.#ledger.edits.some(
       edit =>
-        edit.id === deletion?.id && edit.kind !== 'insert' && edit.tab.browser !== tab.browser,
+        edit.id === deletion?.id &&
+        edit.kind !== 'insert' &&
+        (edit.tab.browser !== tab.browser || this.#oldFolder?.isOnLostSide(edit)),
     );
-    const excuses = ['depends-on-rejected', ...(isShared ? ['changed'] : [])];
+    const excuses = ['depends-on-rejected', ...(mayDiffer ? ['changed'] : [])];
     const refusal = deletion?.why !== undefined && !excuses.includes(deletion.why) && deletion.why;
     const missing = [
       ...(isPatient ? missingFrom(answers) : []),
