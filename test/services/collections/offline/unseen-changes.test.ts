@@ -196,6 +196,25 @@ for (const [who, apart] of [
         expect(await bob.cards.get('a')).to.include({ size: 50 });
       }));
 
+    it('sends a retried edit, and keeps the values of a later rejection of its row', () =>
+      apart(async ({ ann, bob, box, heal, cut }) => {
+        await ann.cards.insert({ id: 'n', text: 'first' });
+        await ann.cards.update('n', { text: 'second' });
+        await bob.cards.insert({ id: 'n', text: 'of Bob' });
+        await heal();
+
+        await cut();
+        await ann.cards.update('n', { text: 'latest' });
+        await bob.cards.update('n', { text: 'of Bob again' });
+        expect(await heal()).to.deep.equal(['duplicate', 'depends-on-rejected', 'changed']);
+
+        await bob.cards.delete('n');
+        await box.retry(box.state.rejected[0]!.id);
+        expect(await heal()).to.deep.equal(['changed']);
+        expect(await bob.cards.get('n')).to.include({ text: 'second' });
+        expect(box.state.rejected[0]!.args).to.deep.equal({ id: 'n', changes: { text: 'latest' } });
+      }));
+
     it('puts no row over a changed one, or over one that it has not seen', () =>
       apart(async ({ ann, bob, box, heal }) => {
         await ann.cards.put({ ...CARD, colour: 'red' });

@@ -19,7 +19,7 @@ import {
 import { drawListeners } from './action-ids.ts';
 import type { ActionWork } from './catalog.ts';
 import { effectOf, insertionOf, nameHash, RunRecord, type UsedRow } from './run-record.ts';
-import { isConflict } from './joined-edits.ts';
+import { isConflict, lastPositionOf } from './joined-edits.ts';
 
 /*
  * An edit applies only to the row that its author saw.
@@ -228,6 +228,7 @@ export function toRetry(
   rejections: readonly Rejection[],
   expected?: Expected,
 ): SavedAction[] {
+  const listed = rejections.reduce((last, one) => Math.max(last, lastPositionOf(one)), 0);
   const actions = rejections.flatMap(rejection => {
     const { action, failure } = rejection;
     const { name, code } = failure;
@@ -241,7 +242,10 @@ export function toRetry(
     const isFinal = name === 'OutboxError' && (code === 'cancelled' || code === 'outcome-unknown');
     return isFinal && idOf(action) !== id ? [] : action;
   });
-  return withDependents(id, actions);
+
+  return withDependents(id, actions).map(action =>
+    action.expected ? { ...action, expected: { ...action.expected, listed } } : action,
+  );
 }
 
 /**

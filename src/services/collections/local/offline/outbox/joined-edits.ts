@@ -9,12 +9,17 @@ import { namedFields } from './seen-values.ts';
  * would get many rejections, and the edit from 30 to 31 would replace Bob's value, although she has never seen it.
  *
  * Only her browser decides that, so it takes no commit. An edit that she makes after she has heard of the rejection is based
- * on Bob's value, and is sent as usual.
+ * on Bob's value, and is sent as usual. So is an earlier edit that she retries then: its values are older than the rejection's.
  */
 
 /** Whether a built-in write was rejected because it would have replaced another person's change. */
 export function isConflict({ action, failure }: Rejection): boolean {
   return action.kind === 'row' && action.expected !== undefined && failure.code === 'changed';
+}
+
+/** The position of the last edit that a rejection stands for. */
+export function lastPositionOf({ action, lastJoined }: Rejection): number {
+  return lastJoined ?? action.position;
 }
 
 /** The rejection that a pending action joins; undefined if the action is to be sent. */
@@ -25,9 +30,10 @@ export function rejectionJoinedBy(
   const { expected, group, name } = action;
   if (!expected || name === 'delete') return undefined;
 
+  const known = Math.max(expected.settled, expected.listed ?? 0);
   return rejections.findLast(rejection => {
-    const { action: first, lastJoined = first.position } = rejection;
-    if (lastJoined <= expected.settled || !isConflict(rejection)) return false;
+    const first = rejection.action;
+    if (lastPositionOf(rejection) <= known || !isConflict(rejection)) return false;
     if (first.group !== group || first.expected?.id !== expected.id) return false;
     if (first.name === 'delete') return false;
 
