@@ -197,7 +197,7 @@ class ShopWork {
 
   /** A new guest does the checks, because rejuvenation may restart any other tab. */
   async checkEnd(): Promise<void> {
-    const { manager } = await this.#world.open({
+    const { manager, space } = await this.#world.open({
       join: { role: 'guest', timeoutMs: 300_000 },
       space: { classes: SHOP_CLASSES, host: false },
     });
@@ -205,6 +205,12 @@ class ShopWork {
     const shop = await manager.deploy(SHOP);
     await this.#world.until(async () => (await shop.faults()).length === 0, SETTLE_MS);
     (await shop.faults()).forEach(this.#storm.report);
+
+    // The jam may have outlasted the work, and refused every order. The repaired shop must take one.
+    this.#orderTries += 1;
+    await space.get(Checkout, 'shop/checkout/0').order(1);
+    this.counts.orders += 1;
+    await this.#checkData(this.#world.tabs.at(-1)!);
   }
 
   async #checkData({ ring, space }: ManagedTab): Promise<void> {
