@@ -82,13 +82,13 @@ export const secondRoutesArea: Area = {
     },
     'src/services/collections/ring/schema/take-over.ts': {
       'taken-row-leaves-no-notice': {
-        source: `taken.note(await this.#stored(tx, id));`,
+        source: `await taken.note(await this.#stored(tx, id));`,
         replacement: ``,
         why: 'A deleted row returns when a later founder repeats its merge.',
       },
       'taken-row-ends-no-step': {
-        source: `taken.note(await this.#stored(tx, id));`,
-        replacement: `taken.note(undefined);`,
+        source: `await taken.note(await this.#stored(tx, id));`,
+        replacement: `await taken.note(undefined);`,
         why: "A continuation's deletion of a later founder's row is lost if that row reaches the root first.",
       },
     },

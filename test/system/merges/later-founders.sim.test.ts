@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import type { Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
+import { allowWarning } from '../../support/warnings.ts';
 import { until } from '../../support/world.ts';
 import { idsIn, People } from './people.ts';
 
@@ -40,6 +41,7 @@ async function cutOffMerge(people: People, eve: Tabring, bob: Tabring): Promise<
 
 describe('a later founder that meets a continuation (simulated)', function () {
   this.timeout(120_000);
+  allowWarning(/rows of accounts have lost to other rows with the same keys/);
 
   it('gives way although it has continued for good, so deletions reach the root', () => {
     const people = new People({ hasManyFounders: true, epochMs: EPOCH_MS });
@@ -92,6 +94,61 @@ describe('a later founder that meets a continuation (simulated)', function () {
         { id: 'edited', sum: 15 },
         { id: 'first', sum: 1 },
       ]);
+    });
+  });
+
+  it('deletes no inherited row that has won against one of its own', () => {
+    const people = new People({ hasManyFounders: true });
+    const withoutHook = (ring: Tabring) => collection(ring, 'accounts');
+    return people.play(async () => {
+      await accountsOf(await foundTwice(people)).insert({ id: 'first', sum: 10 });
+      await people.go('eve');
+
+      const bob = await people.come('bob');
+      await bob.continueWithout();
+      await people.returnTo(bob, 'eve');
+      await withoutHook(bob).ready();
+
+      await people.come('cem');
+      const ann = await people.come('ann');
+      await people.until(() => bob.lineage.id === ann.lineage.id, 120_000);
+      await withoutHook(ann).ready();
+      expect(await withoutHook(ann).where({}).all()).to.deep.equal([{ id: 'first', sum: 1 }]);
+    });
+  });
+
+  it('does not bring its row back after a deletion, where an earlier row with that key was deleted too', () => {
+    const people = new People({ hasManyFounders: true });
+    return people.play(async () => {
+      await accountsOf(await foundTwice(people)).insert({ id: 'first', sum: 10 });
+      await people.go('eve');
+
+      const bob = await people.come('bob');
+      await bob.continueWithout();
+      await accountsOf(bob).delete('first');
+      await people.come('fay');
+      await people.crash('bob', 'fay');
+
+      // Fay's continuation inherits Bob's deletion, and takes Eve's row over.
+      const before = await people.come('fay');
+      await before.continueWithout();
+      await people.returnTo(before, 'eve');
+      await accountsOf(before).ready();
+      await people.crash('fay', 'eve');
+
+      // Only a further merge makes it look at what it has inherited.
+      await people.continueAlone('eve', ring => ring.put('other', 'Eve'));
+      const fay = await people.come('fay');
+      await people.returnTo(fay, 'eve');
+      await accountsOf(fay).ready();
+      await accountsOf(fay).delete('first');
+
+      await people.come('cem');
+      const ann = await people.come('ann');
+      await people.come('bob');
+      await people.until(() => fay.lineage.id === ann.lineage.id, 120_000);
+      await accountsOf(ann).ready();
+      expect(await idsIn(accountsOf(ann))).to.deep.equal([]);
     });
   });
 

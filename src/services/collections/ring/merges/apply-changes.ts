@@ -29,7 +29,7 @@ import { makeRoomFor, prepareRows, writeRow } from '../writes/row-writer.ts';
 import { cascadeTargets, markKept, mergeParents, parentsVerdict } from './cascades.ts';
 import { mergeRow, toState, type Loss, type MergedRow } from './merge-row.ts';
 import { noteUpgrade } from './rewrites.ts';
-import { putTrail, trailIn } from './row-trails.ts';
+import { addInheritedSteps, putTrail, trailIn } from './row-trails.ts';
 import {
   formerSteps,
   readPending,
@@ -189,7 +189,7 @@ export class ChangeApplier {
     const isInherited = ({ records }: RecordGroup): boolean => records[0]?.isApplied === true;
     const inherited = stepsOf(groups.filter(isInherited));
     inherit(trail, inherited);
-    if (isContinuation) trail.steps.push(...inherited);
+    if (isContinuation) addInheritedSteps(trail, tag, inherited);
     for (const step of isContinuation ? [] : inherited) {
       noteResult(trail, tag, step);
       await noteUpgrade(this.#context, trail, step);

@@ -26,6 +26,12 @@ export function addStepWithoutEffect(trail: Trail, step: Step): void {
   inherit(trail, [step]);
 }
 
+/** Adds the steps of a continuation's parent. They precede its own, of which it has one if it has taken a founder's row over. */
+export function addInheritedSteps(trail: Trail, self: string, steps: readonly Step[]): void {
+  const own = trail.steps.findIndex(({ id }) => id.startsWith(`${self}.`));
+  trail.steps.splice(own < 0 ? trail.steps.length : own, 0, ...steps);
+}
+
 export function putTrail(
   tx: StoreTransaction,
   collection: string,

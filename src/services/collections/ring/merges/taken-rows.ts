@@ -14,6 +14,7 @@ import { listConflict } from '../../../../kit/conflicts.ts';
 import { rowKey, type NewRow, type StoredRow } from '../../model/index-entry.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import type { OperationContext } from '../operation-context.ts';
+import { writeRow } from '../writes/row-writer.ts';
 import { cascadeTargets } from './cascades.ts';
 import { addStepWithoutEffect, putTrail, trailIn } from './row-trails.ts';
 import { unlessWithoutCopy } from './without-copy.ts';
@@ -33,17 +34,20 @@ export async function readTaken(
   tx: StoreTransaction,
   run: string,
   { id, row }: NewRow,
-): Promise<{ readonly isRepeat: boolean; note(result: StoredRow | undefined): void }> {
+): Promise<{ readonly isRepeat: boolean; note(result: StoredRow | undefined): Promise<void> }> {
   const trail = await unlessWithoutCopy(store, trailIn(tx, name, rowKey(id)), null);
   // A rebuild moves the same row again, but into another map.
   const move = tagOfLineage(`${run} ${layout.rows.name} ${digestOfState(encodeValue(row))}`);
   const isRepeat = trail !== null && hasNotice(trail, move);
-  const note = (result: StoredRow | undefined): void => {
+  const note = async (result: StoredRow | undefined): Promise<void> => {
     if (!trail || isRepeat || !store.lineage?.isContinuation) return;
     const notice = { ...newStep(NOTICE + move + NOTICE, FINAL, null, null), own: UNKNOWN };
     addStepWithoutEffect(trail, notice);
     if (result) closeOwnStep(trail, tagOfLineage(store.lineage.id), encodeValue(result));
     putTrail(tx, name, rowKey(id), trail);
+
+    // A merge delivers only written records. The row's deletion from the founder's run alone would delete a row that has won.
+    if (result) await writeRow(layout, tx, id, () => result);
   };
   return { isRepeat, note };
 }

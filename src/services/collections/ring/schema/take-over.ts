@@ -115,7 +115,7 @@ export class TakeOver {
         const isDeleted = taken.isRepeat && !(await this.#stored(tx, id));
         if (isDeleted) await listReturned(this.#context, tx, { id, row });
         else if (!(await this.#insert(tx, { id, row }, taken.isRepeat))) return null; // Such a large row is alone in its batch.
-        taken.note(await this.#stored(tx, id));
+        await taken.note(await this.#stored(tx, id));
         old.delete(rowKey(id));
         count += 1;
       }
