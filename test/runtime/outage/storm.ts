@@ -210,7 +210,10 @@ class OutageStorm {
     const begun = { id: `t${at}`, process: ring.id, invokedMs: this.sim.nowMs, ops: [] };
     this.history.push({ ...begun, returnedMs: null, outcome: 'unknown' });
 
-    const code = await call(begun.ops).then(() => null, expected);
+    const code = await call(begun.ops).then(
+      () => null,
+      (error: unknown) => this.#expected(error),
+    );
     const outcome = code === null ? 'committed' : 'aborted';
     if (code !== 'outcome-unknown') {
       this.history[at] = { ...begun, returnedMs: this.sim.nowMs, outcome };
@@ -221,14 +224,21 @@ class OutageStorm {
     return code === null;
   }
 
+  /** An outage may begin before the network's first write, which needs the server. */
+  #expected(error: unknown): string {
+    if (!(error instanceof TabringError)) throw error;
+
+    const hasData = this.history.some(
+      ({ outcome, ops }) => outcome === 'committed' && ops.some(({ type }) => type === 'append'),
+    );
+    const needsServer = error.code === 'signaling-unreachable' && !hasData;
+    if (EXPECTED.has(error.code) || needsServer) return error.code;
+    throw error;
+  }
+
   #count(name: string): void {
     this.counts[name] = (this.counts[name] ?? 0) + 1;
   }
-}
-
-function expected(error: unknown): string {
-  if (error instanceof TabringError && EXPECTED.has(error.code)) return error.code;
-  throw error;
 }
 
 /** The only way in which a page may fail to open during an outage. */
