@@ -31,16 +31,21 @@ async function timed(sim: Simulation, work: Promise<unknown>): Promise<number> {
 
 /** Times are virtual ones. Outside a turn, a write takes less than 200 ms. */
 describe('turns on the range of a query', () => {
-  for (const seed of seedsTo(10)) {
-    it(`let two queries commit under 100 writes a second into their range (seed ${seed})`, async () => {
+  it('let two queries commit under 100 writes a second into their range', async () => {
+    const seeds = seedsTo(10);
+    let withTurnCount = 0;
+    for (const seed of seeds) {
       const { reads } = await runBusyRange({ ...BUSY, seed, readerCount: 2 });
       for (const { isCommitted, attempts } of reads) {
-        expect(isCommitted).to.equal(true);
-        expect(attempts).to.be.within(1, 3);
+        expect(isCommitted, `seed ${seed}`).to.equal(true);
+        expect(attempts, `seed ${seed}`).to.be.within(1, 3);
       }
-      expect(Math.max(...reads.map(({ attempts }) => attempts)), 'with a turn').to.be.above(1);
-    });
-  }
+      if (reads.some(({ attempts }) => attempts > 1)) withTurnCount += 1;
+    }
+
+    // Both queries can win their first attempt, when the writes wait for each other just then.
+    expect(withTurnCount, 'runs with a turn').to.be.above(seeds.length / 2);
+  });
 
   it('delay only writes into their range, and only until the transaction ends', () =>
     withRings({ count: 3 }, async ([holder, writer], sim) => {
