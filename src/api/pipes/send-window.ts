@@ -52,6 +52,11 @@ type Mark = {
   /** All bytes sent up to and including this frame. */
   readonly sentBytes: number;
   readonly flightBytes: number;
+  /**
+   * A short frame after a full one, such as the end of a message. It crosses a slow line some milliseconds sooner. As
+   * the least delay, it would make all full frames seem to wait, and the pipe would yield to the others on its line.
+   */
+  readonly isRemainder: boolean;
 };
 
 /**
@@ -74,6 +79,7 @@ export class SendWindow {
   #ackedBytes = 0;
   #markedBytes = 0;
   #markedMs = -Infinity;
+  #lastFrameBytes = 0;
   /** The last round trip without its waiting time; null before the first. */
   #pathMs: number | null = null;
   #waitMs = 0;
@@ -103,12 +109,16 @@ export class SendWindow {
     const limit = this.#limit(nowMs);
     const sentBytes = (this.#sentBytes += bytes);
     const flightBytes = sentBytes - this.#ackedBytes;
+    const isRemainder = bytes < FRAME_BYTES_MIN && this.#lastFrameBytes >= FRAME_BYTES_MIN;
+    this.#lastFrameBytes = bytes;
+
     const isDue =
       sentBytes - this.#markedBytes >= limit / ACKS_PER_WINDOW ||
       flightBytes >= limit ||
       nowMs - this.#markedMs >= ACK_MS;
     if (!isDue) return false;
-    this.#marks.push({ sentMs: nowMs, queuedAtMs, sentBytes, flightBytes });
+
+    this.#marks.push({ sentMs: nowMs, queuedAtMs, sentBytes, flightBytes, isRemainder });
     this.#markedBytes = sentBytes;
     this.#markedMs = nowMs;
     return true;
@@ -121,10 +131,17 @@ export class SendWindow {
     this.#ackedBytes = mark.sentBytes;
     const sampleMs = Math.max(nowMs - mark.sentMs, ROUND_TRIP_MS_MIN);
     this.roundTripMs += (sampleMs - this.roundTripMs) / (this.#pathMs === null ? 1 : 8);
+
+    const oneWayMs = arrivedMs - mark.sentMs;
+    if (!mark.isRemainder) {
+      this.#leastOneWay.add(oneWayMs, nowMs);
+      this.#leastRoundTrip.add(sampleMs, nowMs);
+    }
+
     // The round trip bounds the error of a drifting clock.
     this.#waitMs = Math.min(
-      this.#leastOneWay.excess(arrivedMs - mark.sentMs, nowMs),
-      this.#leastRoundTrip.excess(sampleMs, nowMs),
+      this.#leastOneWay.excess(oneWayMs),
+      this.#leastRoundTrip.excess(sampleMs),
     );
     this.#pathMs = sampleMs - this.#waitMs;
     this.#resize(mark.flightBytes, sampleMs);
@@ -167,8 +184,7 @@ class RecentMinimum {
   #current = Infinity;
   #former = Infinity;
 
-  /** Adds a sample, and returns by how much it exceeds the minimum. */
-  excess(sample: number, nowMs: number): number {
+  add(sample: number, nowMs: number): void {
     const period = Math.floor(nowMs / PERIOD_MS);
     if (period !== this.#period) {
       this.#former = period === this.#period + 1 ? this.#current : Infinity;
@@ -176,6 +192,10 @@ class RecentMinimum {
       this.#period = period;
     }
     this.#current = Math.min(this.#current, sample);
-    return sample - Math.min(this.#current, this.#former);
+  }
+
+  /** By how much the sample exceeds the minimum. */
+  excess(sample: number): number {
+    return Math.max(0, sample - Math.min(this.#current, this.#former));
   }
 }

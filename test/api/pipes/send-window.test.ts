@@ -21,4 +21,16 @@ describe('the send window of a bulk pipe', () => {
     expect(window.room(PERIOD_MS + 249)).to.equal(FRAME_BYTES_MIN);
     expect(window.room(PERIOD_MS + 250)).to.be.above(FRAME_BYTES_MIN);
   });
+
+  it('does not take full frames for waiting because the short end of a message was quicker', () => {
+    const window = new SendWindow('bulk');
+    roundTrip(window, 0, 0);
+
+    expect(window.onSend(200, { nowMs: 1_000, queuedAtMs: 1_000 })).to.equal(true);
+    window.onAck(1_002, 1_012);
+    roundTrip(window, PERIOD_MS - 100, 0);
+
+    // Only a pipe whose frames wait is drained.
+    expect(window.room(PERIOD_MS)).to.be.above(FRAME_BYTES_MIN);
+  });
 });

@@ -58,6 +58,11 @@ export const pipesArea: Area = {
         replacement: `return nowMs < this.#drainEndMs && this.#waitMs > targetMs / 4 ? bytesMin`,
         why: 'One pipe fills the queue before the others have measured, and keeps most of the uplink.',
       },
+      'remainder-is-the-least-delay': {
+        source: `if (!mark.isRemainder) {`,
+        replacement: `{`,
+        why: 'A pipe that has measured a short frame gets less of the uplink than the others.',
+      },
     },
   }),
 };

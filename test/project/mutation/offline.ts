@@ -42,6 +42,11 @@ export const offlineArea: Area = {
       },
     },
     'src/services/collections/local/offline/outbox/joined-edits.ts': {
+      'retry-joins-a-listed-rejection': {
+        source: `Math.max(expected.settled, expected.listed ?? 0)`,
+        replacement: `expected.settled`,
+        why: 'A retried edit is not sent, and its older values replace those of a later rejection.',
+      },
       'later-edit-passes-rejection': {
         source: `if (!expected || name === 'delete') return undefined;`,
         replacement: `if (!expected || name !== '') return undefined;`,

@@ -13,6 +13,20 @@ export const secondRoutesArea: Area = {
     'test/system/merges/without-base.sim.test.ts',
   ],
   mutants: mutantsOf({
+    'src/services/collections/ring/merges/taken-rows.ts': {
+      'winning-row-is-not-written': {
+        source: `if (result) await writeRow(layout, tx, id, () => result);`,
+        replacement: ``,
+        why: "A row that has won against a founder's is deleted by the next merge.",
+      },
+    },
+    'src/services/collections/ring/merges/row-trails.ts': {
+      'inherited-steps-come-last': {
+        source: `own < 0 ? trail.steps.length : own`,
+        replacement: `trail.steps.length`,
+        why: "A founder's row that the continuation has deleted comes back.",
+      },
+    },
     'src/core/replication/lineage/changes/due-changes.ts': {
       'edit-of-cut-off-write-is-listed': {
         source: `(hasCutOff || hasHad(`,
