@@ -58,7 +58,7 @@ export interface BrowserStores<Own> {
   /** The places and cells of the other stores, without those of networks that the browser has left. */
   readOthers(own: PeerId): Promise<readonly Pick<StoreImage, 'records'>[]>;
   /** The lineages in which the other stores are placed. Empty if they cannot be read in time. */
-  otherLineages(own: PeerId): Promise<string[]>;
+  otherLineages(own: PeerId, signal: AbortSignal): Promise<string[]>;
   /** Keeps pages from running the stores of this lineage, the page's own among them. Deletes none that is on disk. */
   retire(lineage: string): Promise<void>;
 }

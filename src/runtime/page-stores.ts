@@ -147,26 +147,35 @@ export class PageStores implements BrowserStores<HostedPeer> {
     return store.isOnDisk ? readOtherStores(network, own) : [];
   }
 
-  async otherLineages(own: PeerId): Promise<string[]> {
-    const { network, store, clock } = this.#options;
+  async otherLineages(own: PeerId, signal: AbortSignal): Promise<string[]> {
+    const { store, clock } = this.#options;
     if (!store.isOnDisk) return [];
 
-    const others = (await listStores(network)).filter(peer => peer !== own);
-    const givenUp = new Deferred<never[]>();
-    const cancel = clock.after(LOOK_MS, () => givenUp.reach([]));
+    const late = new Deferred<never[]>();
+    const cancel = clock.after(LOOK_MS, () => late.reach([]));
 
-    const reading = Promise.all(others.map(peer => placeOf(network, peer)));
-    const places = await Promise.race([reading, givenUp.reached]).finally(cancel);
-    return places.flatMap(place => (place ? lineageIdOf(place.terms) : []));
+    const first = Promise.race([this.#placedStores(own), late.reached]);
+    const placed = await unlessAborted(first, signal).finally(cancel);
+    return placed.map(({ lineage }) => lineage);
   }
 
   async retire(lineage: string): Promise<void> {
     const { network, store } = this.#options;
     if (!store.isOnDisk) return; // `giveUpOwn` leaves a store in memory behind.
 
-    for (const peer of await listStores(network)) {
-      const place = await placeOf(network, peer);
-      if (place && lineageIdOf(place.terms) === lineage) retire(network, peer);
+    for (const placed of await this.#placedStores()) {
+      if (placed.lineage === lineage) retire(network, placed.peer);
     }
+  }
+
+  async #placedStores(except?: PeerId): Promise<{ peer: PeerId; lineage: string }[]> {
+    const { network } = this.#options;
+    const peers = (await listStores(network)).filter(peer => peer !== except);
+    const places = await Promise.all(peers.map(peer => placeOf(network, peer)));
+
+    return peers.flatMap((peer, i) => {
+      const place = places[i];
+      return place ? { peer, lineage: lineageIdOf(place.terms) } : [];
+    });
   }
 }

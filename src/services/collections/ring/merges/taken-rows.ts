@@ -46,7 +46,8 @@ export async function readTaken(
     if (result) closeOwnStep(trail, tagOfLineage(store.lineage.id), encodeValue(result));
     putTrail(tx, name, rowKey(id), trail);
 
-    // A merge delivers only written records. The row's deletion from the founder's run alone would delete a row that has won.
+    // The row is written even if it is unchanged, because a merge delivers only written records. Say that the founder's
+    // row 7 has lost against ours. The next merge would get only the deletion of the founder's 7, and delete ours.
     if (result) await writeRow(layout, tx, id, () => result);
   };
   return { isRepeat, note };
