@@ -52,14 +52,21 @@ describe('a tab that has just woken up', () => {
 
   it('keeps the order of the puts of a key across its restart', () =>
     afterSleep({}, async (sim, sleeper, other) => {
-      const puts: Promise<void>[] = [];
-      for (const text of ['n', 'ne', 'new']) {
-        puts.push(sleeper.put('note', text));
-        await sim.sleep(800);
-      }
+      // The keys begin one after the other, so that the restart falls between the puts of some of them.
+      const type = async (at: number): Promise<unknown> => {
+        await sim.sleep(200 * at);
+        const puts: Promise<void>[] = [];
+        for (const text of ['n', 'ne', 'new']) {
+          puts.push(sleeper.put(`note ${at}`, text));
+          await sim.sleep(800);
+        }
 
-      await Promise.all(puts);
-      expect(await other.get('note')).to.equal('new');
+        await Promise.all(puts);
+        return other.get(`note ${at}`);
+      };
+
+      const notes = await Promise.all(Array.from({ length: 20 }, (_, at) => type(at)));
+      expect(new Set(notes)).to.deep.equal(new Set(['new']));
     }));
 
   it('commits a put when its network returns only after some seconds', () =>

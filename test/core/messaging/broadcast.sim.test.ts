@@ -53,7 +53,7 @@ describe('broadcast (simulated)', function () {
   const branched = [
     ...seedsTo(4).map(seed => ({ seed, share: 0.1 })),
     // Fingers stand in branches whose roots are far on.
-    ...sample([6, 8, 11, 24]).map(seed => ({ seed, share: 0.3 })),
+    ...sample([6, 7, 8, 11, 15, 24, 25]).map(seed => ({ seed, share: 0.3 })),
   ];
   for (const { seed, share } of branched) {
     it(`reaches branches where ${share} of the links cannot open (seed ${seed})`, () => {

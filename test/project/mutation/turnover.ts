@@ -5,6 +5,8 @@ export const turnoverArea: Area = {
   name: 'turnover',
   tests: [
     'test/core/ring/crowd-cards.test.ts',
+    'test/core/ring/placement-choice.test.ts',
+    'test/core/replication/views/balance.test.ts',
     'test/core/scenario/crowd-placement.sim.test.ts',
     'test/core/scenario/compact.sim.test.ts',
   ],
