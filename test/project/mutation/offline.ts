@@ -41,11 +41,30 @@ export const offlineArea: Area = {
         why: "An edit is rejected for what its own browser's earlier edit has stored.",
       },
     },
+    'src/services/collections/local/offline/outbox/dependencies.ts': {
+      'retry-builds-on-newer-edits': {
+        source: `...action.expected, settled: last }`,
+        replacement: `...action.expected }`,
+        why: 'The older values of a retried edit replace those of a later edit, or of its rejection.',
+      },
+    },
+    'src/services/collections/local/offline/outbox/seen-values.ts': {
+      'retry-sees-what-arrives-later': {
+        source: `const committed = replaced?.has(key) ? replaced.get(key) : table.committed(key);`,
+        replacement: `const committed = table.committed(key);`,
+        why: 'A retry that waits for the line replaces a change that its user has not been shown.',
+      },
+      'retry-sees-pending-edits': {
+        source: `return { shown: committed, committed, stored };`,
+        replacement: `return { shown: table.row(key, true), committed, stored };`,
+        why: "A retry replaces the user's newer text, which its rejection has not shown.",
+      },
+    },
     'src/services/collections/local/offline/outbox/joined-edits.ts': {
-      'retry-joins-a-listed-rejection': {
-        source: `Math.max(expected.settled, expected.listed ?? 0)`,
-        replacement: `expected.settled`,
-        why: 'A retried edit is not sent, and its older values replace those of a later rejection.',
+      'retry-waits-for-any-edit': {
+        source: `if (!rejectionJoinedBy(action, [grown])) continue;`,
+        replacement: ``,
+        why: 'A retry does not resolve while the browser is offline.',
       },
       'later-edit-passes-rejection': {
         source: `if (!expected || name === 'delete') return undefined;`,

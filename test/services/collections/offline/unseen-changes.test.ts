@@ -153,6 +153,70 @@ for (const [who, apart] of [
         expect(box.state.rejected[0]!.conflicts![0]).to.include({ mine: 'red', theirs: 'green' });
       }));
 
+    for (const later of [undefined, 'green']) {
+      it(`is retried offline behind a newer edit of its field, and loses nothing${later ? ' of a later change' : ''}`, () =>
+        apart(async ({ ann, bob, box, heal, cut }) => {
+          await ann.cards.update('a', { colour: 'red' });
+          await bob.cards.update('a', { colour: 'blue' });
+          await heal();
+
+          await cut();
+          await ann.cards.update('a', { colour: 'pink' });
+          await box.retry(box.state.rejected[0]!.id, { timeoutMs: 1_000 });
+          if (later) await bob.cards.update('a', { colour: later });
+          await heal();
+
+          const theirs = later ?? 'pink';
+          const listed = later ? ['pink', 'red'] : ['red'];
+          expect(await bob.cards.get('a')).to.include({ colour: theirs });
+          expect(box.state.rejected.flatMap(({ conflicts }) => conflicts)).to.deep.equal(
+            listed.map(mine => ({ field: 'colour', mine, theirs })),
+          );
+        }));
+    }
+
+    it('does not take a change as seen that arrives while its retry waits for a dependent edit', () =>
+      apart(async ({ ann, bob, box, heal, cut }) => {
+        await ann.cards.put({ id: 'n', text: 'of Ann' });
+        await ann.cards.update('b', { text: 'between' });
+        await ann.cards.update('n', { text: 'of Ann again' });
+        await bob.cards.insert({ id: 'n', text: 'of Bob' });
+
+        const rejected = Promise.withResolvers<void>();
+        const stop = box.observe(() => box.state.rejected[0] && rejected.resolve(cut()));
+        void heal();
+        await rejected.promise.finally(stop);
+        expect(box.state.pending).to.have.length.above(0);
+
+        const retrying = box.retry(box.state.rejected[0]!.id);
+        await bob.cards.update('n', { text: 'of Bob again' });
+        await heal();
+        await retrying;
+
+        expect(await heal()).to.deep.equal(['changed']);
+        expect(await bob.cards.get('n')).to.include({ text: 'of Bob again' });
+      }));
+
+    it("shows the browser's later text before the retry of a duplicate replaces it", () =>
+      apart(async ({ ann, bob, box, heal }) => {
+        await ann.cards.update('a', { tag: 'new', text: 'first words' });
+        await ann.cards.update('a', { text: 'a paragraph' });
+        await bob.cards.update('b', { tag: 'new' });
+        expect(await heal()).to.deep.equal(['duplicate']);
+
+        await bob.cards.delete('b');
+        await box.retry(box.state.rejected[0]!.id);
+        expect(await heal()).to.deep.equal(['changed']);
+        const { id, conflicts } = box.state.rejected[0]!;
+        expect(conflicts).to.deep.equal([
+          { field: 'text', mine: 'first words', theirs: 'a paragraph' },
+        ]);
+
+        await box.retry(id);
+        expect(await heal()).to.deep.equal([]);
+        expect(await bob.cards.get('a')).to.include({ tag: 'new', text: 'first words' });
+      }));
+
     it('brings a deleted row back only on retry', () =>
       apart(async ({ ann, bob, box, heal }) => {
         await ann.cards.put({ ...CARD, colour: 'red' });

@@ -309,9 +309,11 @@ export class Disk {
   }
 
   /** Replaces rejected actions by pending ones. `select` runs in the transaction, so two tabs never queue one twice. */
-  async requeue(select: (rejections: readonly Rejection[]) => readonly Retry[]): Promise<void> {
+  async requeue(
+    select: (rejections: readonly Rejection[], meta: Meta) => readonly Retry[],
+  ): Promise<void> {
     await this.#change(async (tx, meta) => {
-      const retries = select(await listRejected(tx, 0));
+      const retries = select(await listRejected(tx, 0), meta);
       const rejected = retries.map(retry => retry.rejected);
       const actions = retries.map(({ action }) => action);
       return { ...deleteRejected(tx, meta, rejected), ...(await putNew(tx, meta, actions)) };

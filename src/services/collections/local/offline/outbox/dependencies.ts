@@ -19,7 +19,7 @@ import {
 import { drawListeners } from './action-ids.ts';
 import type { ActionWork } from './catalog.ts';
 import { effectOf, insertionOf, nameHash, RunRecord, type UsedRow } from './run-record.ts';
-import { isConflict, lastPositionOf } from './joined-edits.ts';
+import { isConflict } from './joined-edits.ts';
 
 /*
  * An edit applies only to the row that its author saw.
@@ -222,13 +222,18 @@ export function withDependents(id: string, actions: readonly SavedAction[]): Sav
   });
 }
 
-/** What a retry of this action queues. A dependent that was withdrawn, or may have been committed, stays rejected. */
+/**
+ * What a retry of this action queues. A dependent that was withdrawn, or may have been committed, stays rejected.
+ *
+ * The retry does not build on the edits up to the `last` position: they may be newer than it, although they come first. So
+ * their values do not count as seen, and it joins none of their rejections.
+ */
 export function toRetry(
   id: string,
   rejections: readonly Rejection[],
+  last: number,
   expected?: Expected,
 ): SavedAction[] {
-  const listed = rejections.reduce((last, one) => Math.max(last, lastPositionOf(one)), 0);
   const actions = rejections.flatMap(rejection => {
     const { action, failure } = rejection;
     const { name, code } = failure;
@@ -244,7 +249,7 @@ export function toRetry(
   });
 
   return withDependents(id, actions).map(action =>
-    action.expected ? { ...action, expected: { ...action.expected, listed } } : action,
+    action.expected ? { ...action, expected: { ...action.expected, settled: last } } : action,
   );
 }
 

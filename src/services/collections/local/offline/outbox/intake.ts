@@ -8,6 +8,7 @@ import { CollectionError } from '../../../model/errors.ts';
 import { historians } from '../../../support/row-changes.ts';
 import { unlessAborted } from '../../../support/waiting.ts';
 import type { Remote } from '../../remote.ts';
+import type { CallMoment } from './call-moments.ts';
 import { retriesOf, toRetry } from './dependencies.ts';
 import type { Device } from '../disk/device.ts';
 import type { DraftRun } from '../copy/draft.ts';
@@ -140,16 +141,16 @@ export class Intake {
   }
 
   /** Moves a rejected action and its rejected dependents to the end of the outbox. */
-  retry(id: string, signal: AbortSignal): Promise<void> {
+  retry(id: string, moment: CallMoment, signal: AbortSignal): Promise<void> {
     const { mirror, environment } = this.#ports;
     // In a turn, because this writer's actions must be saved in the order of their numbers.
     return this.#turns.take(async () => {
       if (this.#end) throw this.#end;
       signal.throwIfAborted();
       const conflict = mirror.rejected.find(one => isConflict(one) && idOf(one.action) === id);
-      const expected = conflict && (await mirror.expectedNow(conflict.action));
-      await mirror.requeue(rejections => {
-        const actions = toRetry(id, rejections, expected);
+      const expected = conflict && (await mirror.expectedAt(moment, conflict.action));
+      await mirror.requeue((rejections, { last }) => {
+        const actions = toRetry(id, rejections, last, expected);
         this.#checkRoom(bytesOf(actions), actions.length);
         if (!actions.some(({ files }) => files)) {
           return retriesOf(actions, () => this.#newIdentity());

@@ -9,17 +9,12 @@ import { namedFields } from './seen-values.ts';
  * would get many rejections, and the edit from 30 to 31 would replace Bob's value, although she has never seen it.
  *
  * Only her browser decides that, so it takes no commit. An edit that she makes after she has heard of the rejection is based
- * on Bob's value, and is sent as usual. So is an earlier edit that she retries then: its values are older than the rejection's.
+ * on Bob's value, and is sent as usual.
  */
 
 /** Whether a built-in write was rejected because it would have replaced another person's change. */
 export function isConflict({ action, failure }: Rejection): boolean {
   return action.kind === 'row' && action.expected !== undefined && failure.code === 'changed';
-}
-
-/** The position of the last edit that a rejection stands for. */
-export function lastPositionOf({ action, lastJoined }: Rejection): number {
-  return lastJoined ?? action.position;
 }
 
 /** The rejection that a pending action joins; undefined if the action is to be sent. */
@@ -30,10 +25,9 @@ export function rejectionJoinedBy(
   const { expected, group, name } = action;
   if (!expected || name === 'delete') return undefined;
 
-  const known = Math.max(expected.settled, expected.listed ?? 0);
   return rejections.findLast(rejection => {
-    const first = rejection.action;
-    if (lastPositionOf(rejection) <= known || !isConflict(rejection)) return false;
+    const { action: first, lastJoined = first.position } = rejection;
+    if (lastJoined <= expected.settled || !isConflict(rejection)) return false;
     if (first.group !== group || first.expected?.id !== expected.id) return false;
     if (first.name === 'delete') return false;
 
@@ -42,6 +36,19 @@ export function rejectionJoinedBy(
     const fields = namedFields(first);
     return namedFields(action).some(field => fields.includes(field));
   });
+}
+
+/** The position of the last of these pending actions that will join the rejection; 0 if none will. */
+export function lastJoining(rejection: Rejection, pending: readonly SavedAction[]): number {
+  let grown = rejection;
+  let position = 0;
+
+  for (const action of pending) {
+    if (!rejectionJoinedBy(action, [grown])) continue;
+    grown = joined(grown, action);
+    ({ position } = action);
+  }
+  return position;
 }
 
 /** The rejection with the action's values. It is a further rejection if the two cannot be combined. */

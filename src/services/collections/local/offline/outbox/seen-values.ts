@@ -8,7 +8,15 @@ import type { DraftRun } from '../copy/draft.ts';
 import type { Table } from '../copy/table.ts';
 import type { Action, Expected, SavedAction, SeenValue } from '../disk/records.ts';
 import { BASE_BYTES_MAX, type Patch } from './older-edits.ts';
-import { fieldNames, fieldOf, hashOfField, hashOfRow, MISSING, placeOf } from './value-hashes.ts';
+import {
+  fieldNames,
+  fieldOf,
+  hashOfField,
+  hashOfRow,
+  MISSING,
+  placeOf,
+  type Row,
+} from './value-hashes.ts';
 import { changedFields } from '../../../model/schema/update-fields.ts';
 import { creationsOf } from '../../../model/values/creation.ts';
 import type { CallMoment } from './call-moments.ts';
@@ -42,42 +50,93 @@ interface Sight {
   readonly stored: StoredRow | undefined;
 }
 
+/** What an author has seen of the row that a write names. */
+interface View {
+  readonly row: Row;
+  readonly sight: Sight;
+  /** What the pending edits of the row have expected. Null if the committed row was shown. */
+  readonly earlier: readonly Expected[] | null;
+  /** The rows of a deletion's cascade. */
+  readonly children: SeenValue[];
+}
+
 /** What a write saves of its first run. Nothing without a copy: its author then has no state from which a row could differ. */
 export function expectedOf(run: DraftRun, action: Action, local: LocalState): Expected | undefined {
   const [change] = run.written;
   const table = local.tables.get(action.group);
   if (!change || !table?.hasCopy) return undefined;
 
-  const sight = sightOf(change, action, local);
-  const { shown, committed, stored } = sight;
   const isPending = table.isPending(rowKey(change.id));
-  const earlier = isPending ? editsOfRow(change, local.pending()) : [];
+  return toExpected(action, local, {
+    row: change,
+    sight: sightOf(change, action, local),
+    earlier: isPending ? editsOfRow(change, local.pending()) : null,
+    children: cascadeOf(run).map(row => seenRow(row, sightOf(row, action, local))),
+  });
+}
+
+/**
+ * What the retry of a conflict saves: the committed rows at its call, because `conflicts` has shown their values. A pending
+ * edit does not count as seen. It is newer than the retried one, which must not replace it without a word.
+ */
+export function expectedOfRetry(
+  run: DraftRun,
+  action: Action,
+  local: LocalState,
+): Expected | undefined {
+  const table = local.tables.get(action.group);
+  if (!action.expected || !table?.hasCopy) return undefined;
+
+  const row = { context: table.context, id: action.expected.id };
+  return toExpected(action, local, {
+    row,
+    sight: committedSightOf(row, local),
+    earlier: null,
+    children: cascadeOf(run).map(child => seenRow(child, committedSightOf(child, local))),
+  });
+}
+
+function toExpected(action: Action, local: LocalState, view: View): Expected {
+  const { row, sight, earlier, children } = view;
+  const { shown, committed, stored } = sight;
 
   const isWhole = action.name !== 'update';
   const fields = isWhole ? fieldNames(shown, committed) : namedFields(action);
   const values =
     fields.length > FIELD_COUNT_MAX
-      ? [seenRow(change, sight)]
-      : fields.map(field => seenField(placeOf(change, field), field, sight, earlier));
-
-  const cascade = run.deleted.slice(1, CASCADE_COUNT_MAX + 1);
-  const children = cascade.map(row => seenRow(row, sightOf(row, action, local)));
+      ? [seenRow(row, sight)]
+      : fields.map(field => seenField(placeOf(row, field), field, sight, earlier ?? []));
 
   // A patch has this row as its `base`.
   const isKept = isWhole && shown && sizeOf(shown) <= BASE_BYTES_MAX;
   return {
-    id: change.id,
+    id: row.id,
     settled: local.moment.settled ?? local.settled,
     isWhole,
     version: shown ? versionOf(shown) : null,
     values,
-    ...(!isPending && { stored: hashOfRow(stored) }),
+    ...(!earlier && { stored: hashOfRow(stored) }),
     ...(action.name === 'delete' && {
       children,
-      copied: copiedChildren(change.context, local.tables),
+      copied: copiedChildren(row.context, local.tables),
     }),
     ...(isKept && { row: { ...visible(shown), [VERSION]: versionOf(shown) } }),
   };
+}
+
+function cascadeOf({ deleted }: DraftRun): readonly RowChange[] {
+  return deleted.slice(1, CASCADE_COUNT_MAX + 1);
+}
+
+/** A row as it was at the call, without pending edits. */
+function committedSightOf({ context, id }: Row, local: LocalState): Sight {
+  const table = local.tables.get(context.name) as Table;
+  const key = rowKey(id);
+
+  const replaced = local.moment.former.get(table);
+  const committed = replaced?.has(key) ? replaced.get(key) : table.committed(key);
+  const stored = replaced?.has(key) ? committed : table.stored.get(key);
+  return { shown: committed, committed, stored };
 }
 
 /** The row of a change as it was at the call: the first run's, without what has reached the copy since. */
@@ -142,8 +201,8 @@ function seenField(
   return [place, shown, below];
 }
 
-function seenRow(change: RowChange, { shown, stored }: Sight): SeenValue {
-  return [placeOf(change), hashOfRow(shown), hashOfRow(stored)];
+function seenRow(row: Row, { shown, stored }: Sight): SeenValue {
+  return [placeOf(row), hashOfRow(shown), hashOfRow(stored)];
 }
 
 /** The collections in which the local run has followed the whole cascade: it does not get past one without a copy. */

@@ -9,7 +9,7 @@ import type { RowChange } from '../../../support/row-changes.ts';
 /** The hash of a field or a row that does not exist. */
 export const MISSING = 0;
 
-type Row = Pick<RowChange, 'context' | 'id'>;
+export type Row = Pick<RowChange, 'context' | 'id'>;
 
 /** Names a field of a row, or without `field` the whole row. */
 export function placeOf({ context, id }: Row, field?: string): number {
