@@ -466,7 +466,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expectOne(world);
   });
 
-  for (const seed of sample([4, 7, 11])) {
+  for (const seed of [4, 7, 11]) {
     it(`keep serving in the younger one while the older one has no majority (seed ${seed})`, () => {
       const world = foundApart({ seed, sizes: [4, 4], config: SETTLED });
       const { sim, sides } = world;

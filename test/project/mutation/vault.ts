@@ -3,7 +3,11 @@ import { mutantsOf, type Area } from './mutant.ts';
 /** What keeps a replaced runner harmless. (src/runtime/vault) */
 export const vaultArea: Area = {
   name: 'vault',
-  tests: ['test/runtime/vault/storm.sim.test.ts', 'test/runtime/vault/runner.test.ts'],
+  tests: [
+    'test/runtime/vault/vault-server.test.ts',
+    'test/runtime/vault/storm.sim.test.ts',
+    'test/runtime/vault/runner.test.ts',
+  ],
   mutants: mutantsOf({
     'src/runtime/vault/server/vault-server.ts': {
       'former-term-goes-on': {
