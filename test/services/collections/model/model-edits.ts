@@ -156,9 +156,12 @@ export function commit(rows: Rows, edit: Edit, terms: Terms, turn: Turn): Outcom
   const outcomes = commitOnSeenRows(rows, edit, terms, turn);
   if (terms.isLocal || !(isChecked(edit) || edit.isForced)) return outcomes;
 
-  const conflict = { rows, code: 'changed' };
   return outcomes.flatMap(outcome => {
     if (outcome.code !== undefined) return outcome;
+
+    // It keeps the changes, because a gateway asks its rule about them first.
+    const conflict = { rows, code: 'changed', changes: outcome.changes ?? [] };
+
     // A retry has seen the rows of its own time, which the model does not keep.
     if (turn.isUpgraded || edit.isVague || edit.isForced) return [outcome, conflict];
 
@@ -186,9 +189,9 @@ function replacesUnseen(
   ...states: Rows[]
 ): boolean {
   if (!before) return write.type === 'put' && states.every(rows => rows.has(id));
-  const known = states.map(rows => rows.get(id)?.row ?? { id });
-  if (!after) return known.every(row => !isDeepStrictEqual(row, before.row));
+  if (!after) return states.every(rows => !isDeepStrictEqual(rows.get(id)?.row, before.row));
 
+  const known = states.map(rows => rows.get(id)?.row ?? { id });
   return differingFields(before.row, after.row)
     .filter(field => write.type !== 'update' || field in write.row)
     .some(field => known.every(row => !isDeepStrictEqual(row[field], before.row[field])));
