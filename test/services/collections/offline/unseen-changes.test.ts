@@ -525,6 +525,23 @@ describe('an offline write', () => {
         { id: 'kept', cents: 200 },
         { id: 'spared', cents: 150 },
       ]);
+
+      // Their retries replace the rows of their own time, and no later change.
+      const box = outbox(again);
+      const retryAll = async (meanwhile?: () => Promise<unknown>): Promise<unknown> => {
+        household.cut(again);
+        for (const { id } of box.state.rejected) await box.retry(id);
+        await meanwhile?.();
+
+        household.sim.heal();
+        await box.flush();
+        return (await later.where({}).all()).map(({ cents }) => cents);
+      };
+
+      const raise = () =>
+        Promise.all(['changed', 'spared'].map(id => later.update(id, { cents: 170 })));
+      expect(await retryAll(raise)).to.deep.equal([170, 200, 170]);
+      expect(await retryAll()).to.deep.equal([200, 200]);
     }));
 
   it("is not rejected for what a gateway's validator has made of its earlier edits", () => {

@@ -102,8 +102,11 @@ function toExpected(action: Action, local: LocalState, view: View): Expected {
 
   const isWhole = action.name !== 'update';
   const fields = isWhole ? fieldNames(shown, committed) : namedFields(action);
+
+  // The retry of another version's edit may name fields that have other names now.
+  const isOfOtherVersion = action.version !== row.context.validator.version;
   const values =
-    fields.length > FIELD_COUNT_MAX
+    fields.length > FIELD_COUNT_MAX || isOfOtherVersion
       ? [seenRow(row, sight)]
       : fields.map(field => seenField(placeOf(row, field), field, sight, earlier ?? []));
 
@@ -232,7 +235,8 @@ export async function forCommit(context: RowContext, action: SavedAction): Promi
   if (!action.expected) return action;
   const { row = action.base?.row, ...expected } = action.expected;
 
-  const isOlder = row && versionOf(row) < context.validator.version;
+  // A retry has seen a later row than the `base` of its patch.
+  const isOlder = row && (expected.version ?? versionOf(row)) < context.validator.version;
   const upgraded = isOlder ? await upgradedValues(context, row, expected) : {};
   const age = action.contact && {
     syncAgeMs: syncAge(action.contact, context.environment.wallMs()),
