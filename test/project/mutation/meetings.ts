@@ -25,8 +25,19 @@ export const meetingsArea: Area = {
 /** Peers that change their network while others still count on the former one. */
 export const movedPeersArea: Area = {
   name: 'moved-peers',
-  tests: ['test/system/merges/moving-contact.sim.test.ts', 'test/snapshots/restore.sim.test.ts'],
+  tests: [
+    'test/core/replication/lineage/meeting-state.test.ts',
+    'test/system/merges/moving-contact.sim.test.ts',
+    'test/snapshots/restore.sim.test.ts',
+  ],
   mutants: mutantsOf({
+    'src/core/replication/lineage/meeting/state.ts': {
+      'keeps-its-first-contact': {
+        source: `(!known?.contact || isFirstHand)`,
+        replacement: `!known?.contact`,
+        why: "A merge never ends after the vault's peer has moved to another tab.",
+      },
+    },
     'src/core/replication/lineage/meeting/serve-batch.ts': {
       'serves-a-batch-for-another-network': {
         source: `if (!isSameLineage(settle.to, own)) return out.count('lineage.otherLineage');`,

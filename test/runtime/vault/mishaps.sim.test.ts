@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { runMishaps } from './mishaps.ts';
 
 describe("the mishaps of a vault's operator", () => {
-  for (let seed = 1; seed <= 2; seed++) {
+  // In seed 11, the vault changes its runner while a continuation merges into a mended log.
+  for (const seed of [1, 2, 11]) {
     it(`lose no confirmed value, and a new device can write afterwards (seed ${seed})`, async () => {
       const { violations, counts } = await runMishaps(seed);
       expect(violations).to.eql([]);

@@ -61,8 +61,12 @@ export function nextState(state: State, news: News, nowMs: number): State {
       // Of several heirs, the oldest takes the data.
       const order = known ? compareLineages(news.heir.lineage, known.lineage) : -1;
       if (order < 0) return withHeir(state, news.heir, nowMs);
-      const addsContact = order === 0 && 'heir' in state && !known?.contact;
-      return addsContact ? { ...state, heir: news.heir } : state;
+
+      // The first contact may have moved since, as a vault's peer does with its runner. So the word of a peer that is
+      // linked to a contact itself replaces it. A longer way does not: it may be our own, passed around the ring.
+      const isFirstHand = news.heir.contact !== null && news.heir.contact.way.length <= 2;
+      const takesContact = order === 0 && 'heir' in state && (!known?.contact || isFirstHand);
+      return takesContact ? { ...state, heir: news.heir } : state;
     }
     case 'yielded':
       return withHeir(state, news.heir, nowMs);
