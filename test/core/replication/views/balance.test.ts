@@ -5,13 +5,13 @@ import type { CellOwner } from '../../../../src/core/replication/views/slot-cost
 import type { Traits } from '../../../../src/core/ring/traits.ts';
 
 function traitsOf(browser: string, role: Traits['role']): Traits {
-  return { browser, role, sinceMs: 0, isReliable: true } as Traits;
+  return { browser, role, sinceMs: 0, isReliable: true };
 }
 
 describe('a member that arrives in a crowd of visitors', () => {
   it('takes only the vacant cell of the former senior', () => {
     const vacant: CellOwner = { owner: 'A' as PeerId, since: 1, traits: null, openTo: 'all' };
-    const visitors = [...'pqrst'].map((name): CellOwner => ({
+    const visitors = ['p', 'q', 'r', 's', 't'].map((name): CellOwner => ({
       owner: name as PeerId,
       since: 2,
       traits: traitsOf(name, 'probation'),
