@@ -53,5 +53,5 @@ function dropUnownedItems(modules: ReplicaModules, out: ReplicaOut): void {
     const isNeeded = known.cells.size > 0 || known.retained !== null;
     if (!isNeeded && !ownership.mover.isCopying(slot)) unowned.push(slot);
   }
-  modules.storedItems.empty(unowned, out);
+  parts.empty(unowned, out);
 }

@@ -234,7 +234,10 @@ export class ReplicaModules {
       copy: (source, slot, out, onEnd) => this.#copier.copy(source, [slot], out, onEnd),
       copyFrozen: (owner, frozen, out) => this.ownership.learner.copyFrozen(owner, frozen, out),
       drop: (keys, out) => this.storedItems.drop(keys, out),
-      empty: (unowned, out) => this.storedItems.empty(unowned, out),
+      empty: (unowned, out) => {
+        this.ownership.learner.onEmptied(unowned);
+        this.storedItems.empty(unowned, out);
+      },
       wake: out => this.ownership.wake(out),
       whenKept,
       doubt: (owner, out, sinceMs) => this.ownership.half.doubt(owner, out, sinceMs),

@@ -19,6 +19,18 @@ const mutants = mutantsOf({
       if (this.#parts.standby?.()?.table) known.view.owners.forEach((_, i) => lesson.have.add(i));`,
       why: 'A new owner votes with its copy, which lacks the latest writes.',
     },
+    'early-copy-outlasts-its-items': {
+      source: `for (const slot of slots) this.#early.delete(slot);`,
+      replacement: ``,
+      why: 'A new owner votes with a cell that it has emptied.',
+    },
+  },
+  'src/core/replication/views/view-changer.ts': {
+    'standby-member-copies-after-the-change': {
+      source: ` || this.#parts.standby?.()?.state?.isCurrent === true`,
+      replacement: ``,
+      why: 'A new owner needs three more round trips, and its sources leave meanwhile.',
+    },
   },
   'src/core/replication/views/last-copies.ts': {
     'replaced-owner-drops-its-items': {

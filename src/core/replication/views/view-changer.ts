@@ -446,10 +446,14 @@ export class ViewChanger {
     const { slots, ring, lastWords, placement } = this.#parts;
     const self = ring.self.peer;
 
-    // The shortcut is for an owner on its way to half of the cells, with which it outlasts the others. With half, its
-    // own cells overlap with every majority, and it needs no source. A peer without a cell copies in the usual way.
+    // With half of the cells, this peer's own overlap with every majority, and it needs no source.
     const cellCount = slots.get(slot)?.cells.size ?? 0;
-    if (cellCount === 0 || cellCount >= placement.recoveryQuorum) return false;
+    if (cellCount >= placement.recoveryQuorum) return false;
+
+    // All owners are asked at once, so this peer must have the data already: as an owner, or in its standby copy.
+    // Otherwise each of them would send all of it.
+    const hasData = cellCount > 0 || this.#parts.standby?.()?.state?.isCurrent === true;
+    if (!hasData) return false;
 
     const isSource = owner !== self && !lastWords.hasSaidGoodbye(owner);
     if (!isSource) return false;

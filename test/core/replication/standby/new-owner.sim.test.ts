@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { CONTINUING, until, type WorldOptions } from '../../../support/world.ts';
+import { CONTINUING, NETWORK, until, type WorldOptions } from '../../../support/world.ts';
 import { meet, stateOf, untilCurrent } from './meeting.ts';
 
 describe('a member that has just become an owner', () => {
@@ -60,6 +60,48 @@ describe('a member that has just become an owner', () => {
       await world.until(() => stayer.missing?.canContinue);
       await stayer.continueWithout();
       assert.equal(await stayer.get('key'), 'value');
+    });
+  });
+});
+
+describe('a member with a standby copy that replaces an owner after its goodbye', () => {
+  const SEVEN = { count: 7, degree: 6, network: NETWORK } as const;
+
+  it('copies from all owners during the change, so that three more of them may leave right after it', () =>
+    meet(SEVEN, async ({ world, rings, last }) => {
+      const { sim } = world;
+      await last.put('key', 'value');
+      await untilCurrent(world, last);
+
+      sim.close(rings[1]!);
+      const isOwner = () => sim.tabOf(last).peer!.keeper!.parts.slots.get(0)?.cells.size;
+      await until(sim, isOwner, { everyMs: 1 });
+      await sim.sleep(100); // Time for one copy, but not for several in turn.
+      for (const ring of rings.slice(2, 5)) sim.close(ring);
+
+      assert.equal(await rings[0]!.get('key'), 'value');
+    }));
+
+  it('copies its data again if it has dropped it before it hears of the view', () => {
+    let [newcomer, hasCopied] = ['', false];
+    const tamper: WorldOptions['tamper'] = (_, to, message) => {
+      if (message.type !== 'route.answer' || to !== newcomer) return message;
+      const { type } = message.payload;
+      hasCopied ||= type === 'replica.pullOk';
+      const isLost = type === 'view.acceptOk' || (hasCopied && type === 'view.prepareOk');
+      return isLost ? null : message;
+    };
+    const config = { replicas: { repairMs: 800 } };
+
+    return meet({ ...SEVEN, tamper, config }, async ({ world, rings, last }) => {
+      await last.put('key', 'value');
+      newcomer = last.id;
+
+      // The frozen owners finish the change themselves, some rounds of repair later.
+      world.sim.close(rings[1]!);
+      await until(world.sim, () => last.snapshot().replicas.activeCells === 4, { everyMs: 1 });
+
+      assert.equal(stateOf(world.sim.tabOf(last).peer!.keeper!).get('key'), 'value');
     });
   });
 });
