@@ -13,6 +13,7 @@ import type { Profile, Tenure } from '../../core/ring/traits.ts';
 import * as former from '../../core/transaction/former/code.ts';
 import { FirstContacts } from './first-contacts.ts';
 import { Holders } from './holders.ts';
+import type { Page } from './page.ts';
 import type { PeerRun, RunOwner, SimulatedPeer } from './peer-run.ts';
 import { SimulatedDisk, type CrashedWrites } from './simulated-disk.ts';
 import { Stepper } from './stepper.ts';
@@ -34,6 +35,8 @@ export class PeerRuns {
   readonly holders: Holders;
   readonly contacts: FirstContacts;
   readonly #parts: WorldParts;
+  /** For each store of a former lineage, the page that has last brought it back. `Holders` knows the other adopted peers. */
+  readonly #formerPages = new Map<SimulatedPeer, Page>();
 
   constructor(parts: WorldParts) {
     const { sim, options, time, network, signaling, tabs, pages } = parts;
@@ -197,9 +200,17 @@ export class PeerRuns {
   }
 
   crash(host: SimulatedPeer, writes: CrashedWrites = 'lost'): void {
+    const formers = this.#formersIn(host);
     this.#parts.pages.end(host);
     this.holders.onClosed(host);
-    this.kill(host, writes);
+    for (const one of [host, ...formers]) this.kill(one, writes);
+  }
+
+  /** The peers of former lineages that the tab's page runs. They end with it. */
+  #formersIn(host: SimulatedPeer): SimulatedPeer[] {
+    const page = this.#parts.pages.at(host);
+    const own = [...this.#formerPages].filter(([former, one]) => one === page && former.isSetAside);
+    return own.map(([former]) => former);
   }
 
   releaseLock(peer: PeerId, incarnation: number, watchers = [...this.byId.values()]): void {
@@ -239,7 +250,8 @@ export class PeerRuns {
   sayGoodbye(host: SimulatedPeer): void {
     const run = this.byId.get(host.id);
     if (!run) return;
-    for (const adopted of this.holders.adoptedBy(run)) this.sayGoodbye(adopted);
+    const hosted = [...this.holders.adoptedBy(run), ...this.#formersIn(host)];
+    for (const one of hosted) this.sayGoodbye(one);
     const isAsleep = run.pausedUntilMs > this.#parts.time.now() || run.backlog.length > 0;
     if (!isAsleep) {
       // A closing page sends its goodbye at once, however busy it is.
@@ -298,6 +310,9 @@ export class PeerRuns {
   /** Runs a placed peer in the tab of `own`, which has no place yet. It founds its ring again. */
   bringBack(host: SimulatedPeer, own: PeerRun): PeerRun {
     const isAdopted = !host.isSetAside && this.holders.adopt(host, own);
+    const page = this.#parts.pages.at(own.host);
+    if (host.isSetAside && page) this.#formerPages.set(host, page);
+
     const run = this.#begin(host, null);
     this.contacts.found(run, run.peer.formerPlace?.position ?? null);
 

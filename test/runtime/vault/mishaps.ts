@@ -120,15 +120,8 @@ class MishapStorm {
       if (sim.isOpen(ring)) await this.#work(person, ring, isLast);
     }
     await sim.sleep(COPY_MS);
-    await this.#closeAll(DAY_MS / 24);
-  }
-
-  /** A page also runs its browser's stores of former lineages. `sim.close` leaves those running, unlike a real tab. */
-  async #closeAll(forMs: number): Promise<void> {
-    const { sim } = this.home;
-    for (const host of sim.livePeers) if (host.peer) sim.close(host);
-
-    await sim.sleep(forMs);
+    for (const ring of rings.values()) if (sim.isOpen(ring)) sim.close(ring);
+    await sim.sleep(DAY_MS / 24);
   }
 
   async #come(person: Person): Promise<Tabring | null> {
@@ -206,7 +199,7 @@ class MishapStorm {
     restore.isSure = ring !== null;
     this.#people.push(person);
     await home.sim.sleep(COPY_MS);
-    if (ring) await this.#closeAll(DAY_MS / 2);
+    if (ring) await home.night(ring);
   }
 
   async #continueOffline(person: Person): Promise<void> {
@@ -220,7 +213,7 @@ class MishapStorm {
     }
     sim.startSignaling();
     await sim.sleep(this.#random.between(COPY_MS, 2 * SETTLE_MS));
-    if (ring) await this.#closeAll(DAY_MS / 2);
+    if (ring) await this.home.night(ring);
   }
 
   async #findings(ring: Tabring): Promise<Findings> {
