@@ -314,6 +314,34 @@ describe('a new generation of a vault', () => {
   );
 
   it(
+    'is refused at once by a browser with a later restore, which can then repair the vault',
+    inContinuingHome(async home => {
+      const { sim } = home;
+      const first = await home.open();
+      await first.put('k', 'restored');
+      const snapshot = await bytesOf(backUp(first));
+      await first.put('k', 'former');
+      await sim.sleep(3_000);
+      await home.night(first);
+      const folder = sim.vault.log.copy();
+
+      const restorer = await home.open({}, await home.restore(snapshot));
+      await sim.sleep(3_000);
+      await home.night(restorer);
+      home.putBack(folder);
+
+      const ann = await home.open({}, first);
+      const bob = await home.open({}, restorer);
+      await sim.sleep(12_000);
+      const mending = ann.continueWithout({ forGood: true, timeoutMs: 10_000 });
+      expect(await codeOf(mending)).to.equal('vault-unusable');
+
+      await bob.continueWithout({ forGood: true });
+      expect(await ann.get('k', { timeoutMs: 20_000 })).to.equal('restored');
+    }),
+  );
+
+  it(
     'is made again if the tab closes while it mends the log',
     inHome(async home => {
       const { ann } = await beforeRestore(home);
