@@ -24,8 +24,9 @@ export interface LabOptions {
   readonly host?: string;
   /** Whether uncaught errors in pages fail the test; they do by default. */
   readonly ignorePageErrors?: boolean;
-  /** The default of this option for its browsers. */
+  /** The defaults of these options for its browsers. */
   readonly prefersShell?: boolean;
+  readonly optimizesLate?: boolean;
 }
 
 /** The servers and browsers of a test or benchmark with real tabs. `close` ends all of them. */
@@ -101,9 +102,10 @@ export class Lab {
 
   /** Starts a Chromium. Profile folders are removed at the end, those handed in too. */
   async launch(options: BrowserOptions = {}): Promise<TabBrowser> {
-    const { prefersShell = false } = this.#options;
+    const { prefersShell = false, optimizesLate = false } = this.#options;
     const prefix = ++this.#launchCount > 1 ? `browser ${this.#launchCount}, ` : '';
-    const browser = await TabBrowser.launch(this.url, { prefersShell, prefix, ...options });
+    const defaults = { prefersShell, optimizesLate, prefix };
+    const browser = await TabBrowser.launch(this.url, { ...defaults, ...options });
     this.browsers.push(browser);
     if (browser.profile !== undefined) this.#profiles.add(browser.profile);
     return browser;

@@ -20,7 +20,8 @@ export type LabOptions = Partial<lab.LabOptions>;
 
 async function withPages(options: LabOptions): Promise<lab.LabOptions> {
   const folder = options.folder ?? (await builtPages());
-  return { prefersShell, ...options, folder, signalingScript: await builtSignaling() };
+  const signalingScript = await builtSignaling();
+  return { prefersShell, optimizesLate: true, ...options, folder, signalingScript };
 }
 
 export type Lab = lab.Lab;
