@@ -17,14 +17,14 @@ const mutants = mutantsOf({
     },
     'half-without-the-senior': {
       source: `.filter(({ view }) => seniorOf(view) === ring.self.peer);
-    for (const known of own.flatMap(alike => alike.slots)) {
+    for (const known of own.flatMap(alike => this.#mayNeedChange(alike))) {
       const { slot, view } = known;
       if (!this.#isSenior(known)) continue;`,
       replacement: `;
-    for (const known of own.flatMap(alike => alike.slots)) {
+    for (const known of own.flatMap(alike => this.#mayNeedChange(alike))) {
       const { slot, view, cells } = known;
       if (cells.size === 0 || cells.size >= placement.majority || view.isClosed) continue;
-      if (slots.votingEpoch(slot) === null || holdingReplicas(known).length < cells.size) continue;`,
+      if (slots.votingEpoch(slot) === null || !holdsAll(known)) continue;`,
       why: 'Both sides of a partition go on.',
     },
   },

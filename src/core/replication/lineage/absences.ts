@@ -7,8 +7,8 @@ import type { Absence, ReplicaOut } from '../replica-contract.ts';
 import type { BlockedSlot } from '../backoff.ts';
 import { ViewGroups, type KeeperPorts, type ReplicaParts } from '../replica-parts.ts';
 import { slotsOf } from '../views/slot-runs.ts';
-import { holdingReplicas, learningReplicas, type Slot } from '../views/slot-table.ts';
-import type { View } from '../views/view.ts';
+import { holdingReplicas, holdsAll, learningReplicas, type Slot } from '../views/slot-table.ts';
+import { ownersOf, type View } from '../views/view.ts';
 import type { Acquaintances } from './acquaintances.ts';
 import type { LineageBlocked } from './lineage-message.ts';
 import type { Attendance, RollCall, Search } from './roll-call.ts';
@@ -40,7 +40,7 @@ const REACHED_COUNT_MAX = 256;
 
 type Ports = Pick<KeeperPorts, 'labelOf' | 'firstVisitMsOf' | 'wallMs'>;
 
-type Half = { canDoWithout(slot: number, view: View, away: PeerId[]): boolean };
+type Half = { canDoWithout(slot: number, view: View, away: readonly PeerId[]): boolean };
 
 /** Why a slot is blocked, and for want of which peers. */
 type Block = {
@@ -169,7 +169,7 @@ export class Absences {
   lacksOwners(slot: number, waitedMs: number): boolean {
     const { post, lastWords, ring } = this.#parts;
     const owners = this.#rollCall.ownersOf(slot).filter(owner => owner !== ring.self.peer);
-    const isBlocked = this.#blockOf(slot) !== null || this.#hasTooFewOwners(slot);
+    const isBlocked = this.#blockedAmong([slot]).size > 0 || this.#hasTooFewOwners(slot);
     if (waitedMs < ANSWER_MS) {
       // An owner without a link may only be far away.
       const isLost = (owner: PeerId) => post.isSuspected(owner) || lastWords.hasSaidGoodbye(owner);
@@ -284,12 +284,12 @@ export class Absences {
   }
 
   #isPassing(): boolean {
-    for (const { slot, view, cells } of this.#parts.slots.all()) {
-      if (cells.size === 0 || !this.#hasTooFewOwners(slot)) continue;
-      const away = view.owners.filter(owner => this.#isAway(owner));
-      if (this.#half.canDoWithout(slot, view, away)) return true;
-    }
-    return false;
+    return this.#parts.slots.alike().some(alike => {
+      const away = this.#awayIn(alike.view);
+      if (alike.cellCount === 0 || !this.#areTooMany(away)) return false;
+
+      return alike.slots.some(({ slot, view }) => this.#half.canDoWithout(slot, view, away));
+    });
   }
 
   /** The slots that may be blocked. */
@@ -300,13 +300,18 @@ export class Absences {
     const doubtful = new Set(this.#watched);
     for (const known of slots.all()) {
       if (known.cells.size > 0) near.add(known.slot);
+      if (holdsAll(known)) continue;
+
       const isLearning = learningReplicas(known).length > 0;
       const mayLackSources = isLearning && this.#awayOf(known.slot).length > 0;
       if (mayLackSources || isDamaged(known)) doubtful.add(known.slot);
     }
     // All owners of a slot may be gone: then only the peers responsible for its cells can notice.
     const range = placement.cellsIn(ring.pred.position, ring.self.position);
-    for (const cell of range ? placement.each(range) : []) near.add(placement.slotOfCell(cell));
+    for (const cell of range ? placement.each(range) : []) {
+      if (near.size >= placement.slotCount) break;
+      near.add(placement.slotOfCell(cell));
+    }
     return [...new Set([...doubtful, ...this.#blockedAmong(near).keys()])];
   }
 
@@ -360,9 +365,8 @@ export class Absences {
   /** Stores labels and times, and tells the page of changes. */
   #report(out: ReplicaOut): void {
     const { slots, ring } = this.#parts;
-    const owners = new Set<PeerId>(ring.successors.map(({ peer }) => peer));
-    for (const { view } of slots.all()) for (const owner of view.owners) owners.add(owner);
-    for (const peer of owners) {
+    const successors = ring.successors.map(({ peer }) => peer);
+    for (const peer of new Set([...successors, ...ownersOf(slots.alike())])) {
       if (peer === ring.self.peer || this.#isAway(peer)) continue;
       const label = this.#ports.labelOf(peer) ?? this.#known.describe(peer, 0).label;
       this.#known.onPresent(peer, label);
@@ -414,29 +418,39 @@ export class Absences {
 
   #blockedAmong(slots: Iterable<number>): Map<number, Block> {
     const blocked = new Map<number, Block>();
+
+    // Neighbouring slots mostly share one view, so its owners are looked at once.
+    let last: { readonly view: View; readonly away: readonly PeerId[] } | undefined;
     for (const slot of slots) {
-      const block = this.#blockOf(slot);
+      const view = this.#parts.slots.view(slot);
+      if (view && view !== last?.view) last = { view, away: this.#awayIn(view) };
+
+      const block = view && last ? this.#blockOf(slot, view, last.away) : this.#blockWithoutView();
       if (block) blocked.set(slot, block);
     }
     return blocked;
   }
 
-  #blockOf(slot: number): Block | null {
-    const { slots, ring } = this.#parts;
-    const view = slots.view(slot);
-    const founder = ring.terms?.founder ?? ring.self.peer;
-    if (!view) {
-      const peer = [this.#lost, founder].find(one => one !== null && this.#isAway(one));
-      return peer ? { reason: 'majority', peers: [peer] } : null;
-    }
+  #blockWithoutView(): Block | null {
+    const peer = [this.#lost, this.#founder].find(one => one !== null && this.#isAway(one));
+    return peer ? { reason: 'majority', peers: [peer] } : null;
+  }
+
+  get #founder(): PeerId {
+    const { ring } = this.#parts;
+    return ring.terms?.founder ?? ring.self.peer;
+  }
+
+  /** `away`: the view's absent owners, once for each of their cells. */
+  #blockOf(slot: number, view: View, away: readonly PeerId[]): Block | null {
+    const { slots } = this.#parts;
     if (view.isClosed && !this.#isMerging) {
-      return { reason: 'merge', peers: [this.#known.partner ?? this.#lost ?? founder] };
+      return { reason: 'merge', peers: [this.#known.partner ?? this.#lost ?? this.#founder] };
     }
-    if (this.#hasTooFewOwners(slot) && !this.#mayGoOn(slot)) {
-      const peers = view.owners.filter(owner => this.#isAway(owner));
-      const isPassing = this.#half.canDoWithout(slot, view, peers);
+    if (this.#areTooMany(away) && !this.#mayGoOn(slot, view, away)) {
+      const isPassing = this.#half.canDoWithout(slot, view, away);
       // Most requests outlast such a pause, so it is reported only once one has failed.
-      return isPassing && !this.#wasRefused ? null : { reason: 'majority', peers, isPassing };
+      return isPassing && !this.#wasRefused ? null : { reason: 'majority', peers: away, isPassing };
     }
     const isUnfilled = this.#unfilled.get(slot) === view.epoch && !this.#isInVault(slot);
     const peers = isUnfilled ? this.#awayOf(slot) : [];
@@ -460,18 +474,24 @@ export class Absences {
   }
 
   #hasTooFewOwners(slot: number): boolean {
-    const { slots, placement } = this.#parts;
-    let count = 0;
-    for (const owner of slots.view(slot)?.owners ?? []) if (!this.#isAway(owner)) count += 1;
-    return count < placement.majority;
+    const view = this.#parts.slots.view(slot);
+    return !view || this.#areTooMany(this.#awayIn(view));
+  }
+
+  /** Whether a view has no majority without these cells' owners. */
+  #areTooMany(away: readonly PeerId[]): boolean {
+    const { degree, majority } = this.#parts.placement;
+    return degree - away.length < majority;
   }
 
   /** Whether the absent owners have said goodbye, so that the others need no majority. */
-  #mayGoOn(slot: number): boolean {
-    const { slots, lastWords } = this.#parts;
-    const view = slots.view(slot);
-    const remaining = view && lastWords.remaining(slot, view)?.replicas;
-    return remaining?.every(replica => !this.#isAway(view?.owners[replica] as PeerId)) ?? false;
+  #mayGoOn(slot: number, view: View, away: readonly PeerId[]): boolean {
+    const remaining = this.#parts.lastWords.remaining(slot, view)?.replicas;
+    return remaining?.every(replica => !away.includes(view.owners[replica] as PeerId)) ?? false;
+  }
+
+  #awayIn({ owners }: View): PeerId[] {
+    return owners.filter(owner => this.#isAway(owner));
   }
 
   #awayOf(slot: number): PeerId[] {

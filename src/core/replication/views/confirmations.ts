@@ -104,10 +104,20 @@ export class Confirmations {
 
   /** The first epoch of the slot for which all these peers have confirmed this run; Infinity if one has not. */
   firstEpoch(slot: number, peers: readonly PeerId[]): number {
+    return this.firstEpochs(peers)(slot);
+  }
+
+  /** The same for many slots that have these owners. */
+  firstEpochs(peers: readonly PeerId[]): (slot: number) => number {
     const self = this.#parts.ring.self.peer;
-    let epoch = 0;
-    for (const peer of peers) if (peer !== self) epoch = Math.max(epoch, this.#epochOf(peer, slot));
-    return epoch === NEVER ? Infinity : epoch;
+    const others = peers.filter((peer, at) => peer !== self && peers.indexOf(peer) === at);
+    const confirmed = others.map(peer => this.#exchanges.get(peer)?.epochs);
+
+    return slot => {
+      let epoch = 0;
+      for (const epochs of confirmed) epoch = Math.max(epoch, epochs?.[slot] ?? NEVER);
+      return epoch === NEVER ? Infinity : epoch;
+    };
   }
 
   /** Asks the other owners of this peer's slots for missing confirmations. Returns whether a retry is due soon. */
@@ -120,6 +130,8 @@ export class Confirmations {
       for (const [replica, owner] of view.owners.entries()) {
         if (owner === ring.self.peer) continue;
         const epochs = this.#exchanges.get(owner)?.epochs;
+        if (epochs && !epochs.includes(NEVER)) continue;
+
         const slot = alike.find(one => (epochs?.[one.slot] ?? NEVER) === NEVER)?.slot;
         if (slot === undefined) continue;
         const { waiting, dueMs, tryCount } = this.#exchangeWith(owner);
@@ -293,10 +305,6 @@ export class Confirmations {
       }
     }
     this.#parts.wake(out);
-  }
-
-  #epochOf(peer: PeerId, slot: number): number {
-    return this.#exchanges.get(peer)?.epochs?.[slot] ?? NEVER;
   }
 
   #exchangeWith(peer: PeerId): Exchange {

@@ -3,7 +3,7 @@ import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import type { Departures } from './departures.ts';
 import type { Cell } from './placement.ts';
-import { holdingReplicas, type Slot } from './slot-table.ts';
+import { holdsAll, type Alike, type Slot } from './slot-table.ts';
 import type { ViewChanger } from './view-changer.ts';
 import { replaceOwner, sameOwners, seniorOf, type Proposal, type View } from './view.ts';
 
@@ -86,7 +86,7 @@ export class SeniorsHalf {
     const proposals = new Map<number, Proposal>();
     const halves = new Map<number, readonly number[]>();
     const own = slots.alike().filter(({ view }) => seniorOf(view) === ring.self.peer);
-    for (const known of own.flatMap(alike => alike.slots)) {
+    for (const known of own.flatMap(alike => this.#mayNeedChange(alike))) {
       const { slot, view } = known;
       if (!this.#isSenior(known)) continue;
       const epoch = confirmations.firstEpoch(slot, view.owners);
@@ -112,6 +112,21 @@ export class SeniorsHalf {
     return isWaiting;
   }
 
+  /** Leaves out the slots that have their confirmations, unless they lack a majority without the doubted owners. */
+  #mayNeedChange({ view, cellCount, slots }: Alike): readonly Slot[] {
+    const { placement, confirmations } = this.#parts;
+    if (cellCount >= placement.majority) return [];
+    if (this.#lacksMajority(view)) return slots;
+
+    const firstEpochOf = confirmations.firstEpochs(view.owners);
+    return slots.filter(known => firstEpochOf(known.slot) > known.view.epoch);
+  }
+
+  #lacksMajority({ owners }: View): boolean {
+    const presentCount = owners.filter(owner => !this.#doubts.has(owner)).length;
+    return presentCount < this.#parts.placement.majority;
+  }
+
   /** Updates the doubts. Returns whether any is not overdue yet. */
   #age(nowMs: number): boolean {
     const { post, confirmations, config } = this.#parts;
@@ -130,7 +145,7 @@ export class SeniorsHalf {
     const { slot, view, cells } = known;
     if (cells.size === 0 || cells.size >= placement.majority || view.isClosed) return false;
     if (seniorOf(view) !== ring.self.peer) return false;
-    return slots.votingEpoch(slot) !== null && holdingReplicas(known).length === cells.size;
+    return slots.votingEpoch(slot) !== null && holdsAll(known);
   }
 
   /**
@@ -151,10 +166,9 @@ export class SeniorsHalf {
    */
   #probe({ slot, view }: Slot, out: ReplicaOut): boolean {
     const { placement } = this.#parts;
-    if (this.#doubts.size === 0) return false;
-    const doubted = view.owners.filter(owner => this.#doubts.has(owner));
-    if (placement.degree - doubted.length >= placement.majority) return false;
-    for (const owner of doubted) {
+    if (!this.#lacksMajority(view)) return false;
+
+    for (const owner of view.owners.filter(one => this.#doubts.has(one))) {
       this.#ask(owner, placement.cell(slot, view.owners.indexOf(owner)), out);
     }
     return true;

@@ -454,10 +454,14 @@ export function isLastCopy({ retained }: Slot): boolean {
 }
 
 function isOpen(known: Slot): boolean {
-  const { cells, accepted, retained } = known;
-  if (accepted !== null || (retained !== null && !isLastCopy(known))) return true;
-  for (const state of cells.values()) if (state !== 'holding') return true;
-  return false;
+  const { accepted, retained } = known;
+  return accepted !== null || (retained !== null && !isLastCopy(known)) || !holdsAll(known);
+}
+
+/** Whether each of this peer's cells has its data. */
+export function holdsAll({ cells }: Slot): boolean {
+  for (const state of cells.values()) if (state !== 'holding') return false;
+  return true;
 }
 
 /**
