@@ -46,7 +46,7 @@ const STORMS: Record<string, (seed: number) => Report | Promise<Report>> = {
 };
 
 /** The storms that depend most on the placement of replicas. The others are long. */
-const SHORT = new Set(['transactions', 'snapshots', 'merges', 'vault', 'mishaps']);
+const SHORT = new Set(['transactions', 'snapshots', 'merges', 'vault']);
 
 describe('six replicas', function () {
   this.timeout(600_000);

@@ -41,7 +41,7 @@ describe("the explorer of view changes, with the senior's half", function () {
     ["a confirmation that survives the senior's restart", CONFIRMATION_SURVIVES],
   ] as const;
   for (const [name, defect] of planted) {
-    it(`finds ${name}`, () => {
+    long(it)(`finds ${name}`, () => {
       expect(exploreViews({ ...HALF, defect }).found[0]?.text).to.match(/^view: epoch 2 is /);
     });
   }

@@ -7,11 +7,14 @@ import type { JoinOptions, Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';
 import { olderCores } from '../../support/older-core.ts';
-import { long } from '../../support/scale.ts';
+import { isLong, long } from '../../support/scale.ts';
 import { JOIN, NETWORK, SPREAD, until, withRings, type RingsOptions } from '../../support/world.ts';
 
 const KEY = 'title';
 const MINUTE_MS = 60_000;
+
+/** The pauses between roll calls have their full length after about one minute. */
+const AWAY_MS = (isLong ? 10 : 2) * MINUTE_MS;
 
 type Story = {
   readonly sim: Simulation;
@@ -172,10 +175,10 @@ describe('a page that waits for a majority', () => {
   })) {
     const test = options === COMPACT_RING || options.count === 24 ? it : long(it);
 
-    test(`continues within 2.5 s when the owners return after ten minutes, in ${layout}`, () =>
+    test(`continues within 2.5 s when the owners return after minutes, in ${layout}`, () =>
       play(options, async story => {
         crash(story);
-        await story.sim.sleep(10 * MINUTE_MS);
+        await story.sim.sleep(AWAY_MS);
 
         const tookMs = await recoveryMs(story, () => reloadAll(story));
         assert.ok(tookMs <= 2_500, `took ${tookMs} ms`);

@@ -4,7 +4,7 @@ import { REPLICA_CONFIG } from '../../../src/core/replication/replica-contract.t
 import { slotsOf } from '../../../src/core/replication/views/slot-runs.ts';
 import { cellFaults } from '../../../scripts/lab/simulation/replica-checks.ts';
 import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { long, seedsTo } from '../../support/scale.ts';
 
 const { quietMs, postponeMsMax, movingSlotsMax } = REPLICA_CONFIG;
 const KEYS = Array.from({ length: 100 }, (_, i) => `key ${i}`);
@@ -83,7 +83,9 @@ describe('members that join together', () => {
     { seed, placement: 'auto', ownerCount: 6 } as const,
   ]);
   for (const { seed, placement, ownerCount } of cases) {
-    it(`lose no write, and have their share of the replicas 20 s later (${placement}, seed ${seed})`, () =>
+    const test = placement === 'auto' ? it : long(it);
+
+    test(`lose no write, and have their share of the replicas 20 s later (${placement}, seed ${seed})`, () =>
       Meeting.hold({ count: 1, seed, placement, slotCount: 1_024, network }, async meeting => {
         const { sim, rings } = meeting;
         const endMs = sim.nowMs + 20_000;

@@ -4,7 +4,7 @@ import { OverlapCounter } from '../../../scripts/lab/simulation/checks.ts';
 import { cellFaults } from '../../../scripts/lab/simulation/replica-checks.ts';
 import { LAN } from '../../../src/simulation/world/network.ts';
 import { Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { isLong, long, seedsTo } from '../../support/scale.ts';
 import { anyone, expectAll, fill, get, growSpread, put, settle, SLOT_COUNT } from './helpers.ts';
 
 /**
@@ -167,7 +167,7 @@ describe('a ring whose membership changes (simulated)', function () {
   });
 
   it('halves ranges, so that none is much wider than twice the mean', () => {
-    for (const count of [2, 4, 8, 16, 32]) {
+    for (const count of isLong ? [2, 4, 8, 16, 32] : [2, 4, 8, 16]) {
       const sim = growSpread(count, { seed: count });
       const widths = sim.members.map(host => {
         const state = host.peer?.ring.state;
@@ -177,7 +177,8 @@ describe('a ring whose membership changes (simulated)', function () {
     }
   });
 
-  it('looks up in a logarithmic number of hops', () => {
+  // `routing.sim.test.ts` counts the hops of bare rings.
+  long(it)('looks up in a logarithmic number of hops', () => {
     const sim = growSpread(64, { seed: 3, hasCodec: false, network: LAN });
     sim.run(10_000);
     const hops: number[] = [];

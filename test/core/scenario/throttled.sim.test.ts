@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { overlayFaults, sortedMembers } from '../../../scripts/lab/simulation/checks.ts';
 import { RingWatch } from '../../../src/simulation/index.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { long, seedsTo } from '../../support/scale.ts';
 import { grow } from './helpers.ts';
 
 /**
@@ -15,7 +15,9 @@ describe('peers whose timers are throttled', () => {
     { grainMs: 60_000, count: 1, badShareMax: 0.05 },
     { grainMs: 60_000, count: 4, badShareMax: 0.2 },
   ]) {
-    it(`stay on the ring: ${count} of 16, with one timer in ${grainMs / 1_000} s`, () => {
+    const test = count === 1 ? long(it) : it;
+
+    test(`stay on the ring: ${count} of 16, with one timer in ${grainMs / 1_000} s`, () => {
       for (const seed of seedsTo(3)) {
         const sim = grow(16, { seed, config: { hasReplicas: false } });
         sim.run(20_000); // For the lists of successors.
