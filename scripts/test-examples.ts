@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { CHROMIUM_FLAGS, findChromium, ONLY_THIS_MACHINE } from './chromium.ts';
+import { CHROMIUM_FLAGS, findChromium, headlessShellOf, ONLY_THIS_MACHINE } from './chromium.ts';
 import { ROOT } from './root.ts';
 
 /*
@@ -34,12 +34,13 @@ function run(
 }
 
 /**
- * The examples start Chromium as their tools do by default. This wrapper adds what keeps it on this machine and lets it
- * run as root, but leaves WebRTC as users have it.
+ * The examples start Chromium as their tools do by default, which for Playwright is the headless shell. This wrapper adds
+ * what keeps it on this machine and lets it run as root, but leaves WebRTC as users have it.
  */
 async function writeChromium(folder: string): Promise<string> {
   const flags = CHROMIUM_FLAGS.filter(flag => !flag.startsWith('--disable-features'));
-  const words = [await findChromium(), ...flags, ONLY_THIS_MACHINE];
+  const chromium = await findChromium();
+  const words = [headlessShellOf(chromium) ?? chromium, ...flags, ONLY_THIS_MACHINE];
   const command = words.map(word => `'${word.replaceAll("'", `'\\''`)}'`).join(' ');
   const path = join(folder, 'chromium');
   writeFileSync(path, `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 });
