@@ -226,7 +226,8 @@ export function withDependents(id: string, actions: readonly SavedAction[]): Sav
  * What a retry of this action queues. A dependent that was withdrawn, or may have been committed, stays rejected.
  *
  * The retry does not build on the edits up to the `last` position: they may be newer than it, although they come first. So
- * their values do not count as seen, and it joins none of their rejections.
+ * their values do not count as seen, and it joins none of their rejections. For example, an insert is rejected, its author
+ * edits the winner's row, and then retries the insert. That must not undo the edit.
  */
 export function toRetry(
   id: string,
