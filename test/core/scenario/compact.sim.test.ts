@@ -81,6 +81,29 @@ describe('compact placement', () => {
       ));
   }
 
+  it("gives the senior of seven half if a second owner leaves during the first one's repair, once that has ended", () =>
+    meet(
+      async m => {
+        await m.begin('ABCDEFG');
+        const [epoch = 0] = m.epochs;
+        const rivals = new Set<string>();
+        m.sim.onSend.push((_, message) => {
+          if (message.type !== 'route.forward' || message.payload.type !== 'view.prepare') return;
+          const { groups, ballot } = message.payload;
+          if (groups.some(({ view }) => view.epoch === epoch)) rivals.add(ballot.peer);
+        });
+
+        m.sim.close(m.of('B'));
+        await m.sim.sleep(150);
+        m.sim.close(m.of('C'));
+
+        await m.sim.sleep(2_000);
+        assert.equal(m.owners, 'A:AAADEF');
+        assert.deepEqual([...rivals], [m.of('G').id]);
+      },
+      { network: { latency: { type: 'uniform', minMs: 48, maxMs: 52 } } },
+    ));
+
   it('keeps the senior of three working when one owner crashes, and then the other one', () =>
     meet(
       async m => {

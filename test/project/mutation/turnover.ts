@@ -27,14 +27,24 @@ export const turnoverArea: Area = {
     },
     'src/core/replication/views/departures.ts': {
       'keeps-half-in-a-crowd': {
-        source: ` || otherCount - lostCount > 1`,
-        replacement: ``,
+        source: `const leftCount = otherCount - lostCount;`,
+        replacement: `const leftCount = 0;`,
         why: 'The crash of the senior blocks a crowd after each departure.',
       },
       'dispersing-crowd-keeps-no-half': {
-        source: `otherCount - lostCount > 1`,
-        replacement: `otherCount > 2`,
+        source: `const leftCount = otherCount - lostCount;`,
+        replacement: `const leftCount = otherCount - 1;`,
         why: 'The oldest member is blocked when the last laptops of a crowd close together.',
+      },
+      'outpaced-senior-keeps-no-half': {
+        source: `if (leavers.length > 1) this.#outpacedMs = nowMs;`,
+        replacement: ``,
+        why: 'On slow devices, a repair for a member that is about to leave costs the senior its last chance.',
+      },
+      'senior-preempts-a-repair': {
+        source: `return isRecent && !this.#census.doubts.has(proposer);`,
+        replacement: `return false;`,
+        why: "The senior has to repeat another peer's repair before it gets its half.",
       },
       'crowd-waits-for-the-host': {
         source: ` || this.#census.isWrittenOff(owner);`,
