@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
 import type { Collection } from '../../../../src/services/collections/index.ts';
+import { long } from '../../../support/scale.ts';
 import { OLD, withRelease } from '../../releases/page.ts';
 import { NO_GRACE, type Tab } from '../harness.ts';
 import type {} from '../pages/collections.ts';
@@ -71,11 +72,12 @@ async function read() {
 }
 
 describe('a continuation merges', { concurrency: 2 }, () => {
-  for (const [title, annsPath, bobsPath] of [
-    ['from today’s tab into one of the last release', RELEASED, TODAY],
-    ['from a tab of the last release into today’s', TODAY, RELEASED],
+  // `merges/previous-release.sim.test.ts` has both directions.
+  for (const [title, annsPath, bobsPath, test] of [
+    ['from today’s tab into one of the last release', RELEASED, TODAY, long(it)],
+    ['from a tab of the last release into today’s', TODAY, RELEASED, it],
   ] as const) {
-    it(title, () =>
+    test(title, () =>
       withRelease('20463286', NO_GRACE, async (browser, lab) => {
         const [anns, bobs] = [await browser.newContext(), await browser.newContext()];
         const start = async (device: BrowserContext): Promise<Tab> => {

@@ -8,6 +8,7 @@ import type * as clients from '../../../../src/services/access/client/index.ts';
 import type * as gateways from '../../../../src/services/access/gateway/index.ts';
 import type { Attachment, Collection } from '../../../../src/services/collections/index.ts';
 import { temporaryFolder } from '../../../support/runner/built.ts';
+import { long } from '../../../support/scale.ts';
 import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/collections.ts';
 import { get, idsOf, put, untilShare } from '../rings.ts';
@@ -196,9 +197,13 @@ describe('the last release and today’s', () => {
     return problems;
   }
 
-  it('share a ring, with batches and large transactions, through today’s server', async () => {
-    assert.deepEqual(await shareRing(lab.signaling.url, [RELEASED, TODAY]), [[], []]);
-  });
+  // The next test has the same ring, and the later ones mix the releases at today's server.
+  long(it)(
+    'share a ring, with batches and large transactions, through today’s server',
+    async () => {
+      assert.deepEqual(await shareRing(lab.signaling.url, [RELEASED, TODAY]), [[], []]);
+    },
+  );
 
   it('share a ring, with batches and large transactions, through the server of that release', async t => {
     const server = await startReleasedSignaling('20463286', { args: NO_GRACE.signaling });
@@ -283,15 +288,21 @@ describe('the last release and today’s', () => {
     await shareVault(server.url, [TODAY, RELEASED]);
   });
 
-  for (const [title, lastingPath, fleetingPath] of [
-    ['its tab with a disk becomes the vault’s runner before today’s without one', RELEASED, TODAY],
+  for (const [title, lastingPath, fleetingPath, test] of [
+    [
+      'its tab with a disk becomes the vault’s runner before today’s without one',
+      RELEASED,
+      TODAY,
+      long(it),
+    ],
     [
       'today’s tab with a disk becomes the vault’s runner before its tab without one',
       TODAY,
       RELEASED,
+      it,
     ],
   ] as const) {
-    it(title, async () => {
+    test(title, async () => {
       const open = async (path: string, store: 'memory' | 'indexeddb'): Promise<Tab> => {
         const tab = await load(path);
         const ranked = rankedOnRing(tab);
@@ -319,11 +330,12 @@ describe('the last release and today’s', () => {
     });
   }
 
-  for (const [title, gatewayPath, clientPath] of [
-    ['its client works with today’s gateway', TODAY, RELEASED],
-    ['today’s client works with its gateway', RELEASED, TODAY],
+  // `services/access/previous-release.test.ts` has both directions.
+  for (const [title, gatewayPath, clientPath, test] of [
+    ['its client works with today’s gateway', TODAY, RELEASED, it],
+    ['today’s client works with its gateway', RELEASED, TODAY, long(it)],
   ] as const) {
-    it(title, async () => {
+    test(title, async () => {
       const [gateway, client] = [await load(gatewayPath), await load(clientPath)];
       const network = { network: title, signaling: lab.signaling.url };
       await gateway.evaluate(join, { ...network, secret: SECRET });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, it } from 'node:test';
+import { long } from '../../../support/scale.ts';
 import { Frozen } from '../../releases/frozen.ts';
 import { NO_GRACE, withBrowser, type Lab, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/ring.ts';
@@ -60,10 +61,12 @@ async function upgrade(
 }
 
 describe('a log of format 1', { concurrency: 2 }, () => {
-  it('opens whole as a tab of 0.6.0 has written it, and gets blocks', () =>
+  // The next test makes the same checks, and `stored-vaults.test.ts` opens a log that 0.6.0 has written.
+  long(it)('opens whole as a tab of 0.6.0 has written it, and gets blocks', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {
       await upgrade(browser, lab, 'minutes');
-    }));
+    }),
+  );
 
   it('opens whole as a later tab has compacted it, and then needs its blocks', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {

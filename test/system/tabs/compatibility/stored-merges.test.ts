@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { long } from '../../../support/scale.ts';
 import { Frozen } from '../../releases/frozen.ts';
 import { NO_GRACE, withBrowser, type Tab } from '../harness.ts';
 import type {} from '../pages/collections.ts';
@@ -126,8 +127,10 @@ describe('what release 0.5.0 has stored', { concurrency: 2 }, () => {
       await alone.waitFor(() => 'store-retired' in window, { what: 'the store is retired' });
     }));
 
-  it('a half-finished merge opens whole, and reunites', () =>
+  // `merges/old-stores.sim.test.ts` finishes such merges.
+  long(it)('a half-finished merge opens whole, and reunites', () =>
     inScene('half-merge', async start => {
       await assertReunited([await start('ann'), await start('bob')]);
-    }));
+    }),
+  );
 });

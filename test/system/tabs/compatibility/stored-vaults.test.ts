@@ -177,7 +177,10 @@ function assertOpensWhole(release: StoredRelease, vaults: string): Promise<void>
 
 describe('a vault and a browser open whole, and the pending edits commit once', () => {
   for (const release of ['68aefb55', 'd788d354', '944252e0', '20463286'] as const) {
-    it(`with a folder of release ${release}`, () => {
+    // The next release's folder has the same layout, and this release's database has the same log.
+    const test = release === '944252e0' ? long(it) : it;
+
+    test(`with a folder of release ${release}`, () => {
       const folder = temporaryFolder();
       restoreFolder(release, folder);
       return assertOpensWhole(release, folder);
@@ -185,8 +188,8 @@ describe('a vault and a browser open whole, and the pending edits commit once', 
   }
 
   for (const release of ['d788d354', '944252e0', '20463286'] as const) {
-    // That release has the tables of the next one, and the log of its own folder.
-    const test = release === '944252e0' ? long(it) : it;
+    // The previous release's database has the same tables, and this release's folder has the same log.
+    const test = release === '20463286' ? long(it) : it;
 
     test(`with a database of release ${release}`, { skip: postgresSkipReason }, async t => {
       const postgres = await Postgres.start();
