@@ -4,9 +4,10 @@ import type { BrowserContext } from 'playwright-core';
 import type { JoinOptions } from '../../../../src/index.ts';
 import type { Collection } from '../../../../src/services/collections/index.ts';
 import { assertAccessible } from '../accessible.ts';
-import { NO_GRACE, withBrowser, type Lab, type Tab, type TabBrowser } from '../harness.ts';
+import { NO_GRACE, type Lab, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/collections.ts';
 import { get, put, ringPath, untilJoined, withServer } from '../rings.ts';
+import { sharedBrowser } from './shared-browser.ts';
 
 /*
  * Goal: with default options, a network is founded once, and a page that waits says why. Method: each context is a
@@ -87,16 +88,15 @@ class Visits {
   }
 }
 
-function visiting(
-  story: (visits: Visits, ann: BrowserContext, bob: BrowserContext) => Promise<void>,
-) {
-  return (): Promise<void> =>
-    withBrowser(NO_GRACE, async (browser, lab) =>
-      story(new Visits(browser, lab), await browser.newContext(), await browser.newContext()),
-    );
-}
+type Story = (visits: Visits, ann: BrowserContext, bob: BrowserContext) => Promise<void>;
 
 describe('a network with default options', () => {
+  const inBrowser = sharedBrowser(NO_GRACE);
+  const visiting = (story: Story) => () =>
+    inBrowser(async (browser, lab) =>
+      story(new Visits(browser, lab), await browser.newContext(), await browser.newContext()),
+    );
+
   it(
     'books a seat of the demo once, and tells the new device for whom it waits',
     visiting(async (visits, ann, bob) => {

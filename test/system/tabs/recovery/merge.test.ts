@@ -104,7 +104,8 @@ async function worksAsRing(group: readonly Tab[]): Promise<void> {
 }
 
 describe('two groups of real tabs that are cut off from each other', () => {
-  it('work on as a ring each, and find each other and merge when the cut is over', () =>
+  // test/core/scenario/merge.sim.test.ts has the rings, and test/simulation/register-workload.sim.test.ts the writes.
+  long(it)('work on as a ring each, and find each other and merge when the cut is over', () =>
     withBrowser({}, async browser => {
       // Spread placement gives each group the majority of some keys. The tabs join one after the other, so that each
       // halves the widest range. With four replicas that gives each of the eight the same number of cells.
@@ -147,7 +148,8 @@ describe('two groups of real tabs that are cut off from each other', () => {
       assert.equal(await get(tabs[0]!, 'before'), 'the cut');
       await put(tabs[7]!, 'after', 'the cut');
       for (const tab of tabs) assert.equal(await get(tab, 'after'), 'the cut');
-    }));
+    }),
+  );
 
   long(it)('stay apart if they are to, until one of them is asked to merge', () =>
     withBrowser({}, async browser => {

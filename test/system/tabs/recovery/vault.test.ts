@@ -20,9 +20,10 @@ import { long } from '../../../support/scale.ts';
 import { Frozen } from '../../releases/frozen.ts';
 import { OLD, releasedPage } from '../../releases/page.ts';
 import { Firefox, WITH_FIREFOX } from '../firefox-browser.ts';
-import { NO_GRACE, withBrowser, withLab, type Lab, type Tab, type TabBrowser } from '../harness.ts';
+import { NO_GRACE, withLab, type Lab, type Tab, type TabBrowser } from '../harness.ts';
 import { Operator } from '../operator.ts';
 import type {} from '../pages/ring.ts';
+import { sharedBrowser } from './shared-browser.ts';
 
 /* Goal: people who are never online together share data through the real server's vault. Each context is a device. */
 
@@ -93,12 +94,11 @@ const shows = (tab: Tab, status: string) =>
     state: () => window.ring?.snapshot().vault,
   });
 
-const inFamily = (test: (family: Family) => Promise<void>) => () =>
-  withBrowser({ ...NO_GRACE, pages: { [OLD]: releasedPage('20463286') } }, (browser, lab) =>
-    test(new Family(browser, lab)),
-  );
-
 describe('a vault', () => {
+  const inBrowser = sharedBrowser({ ...NO_GRACE, pages: { [OLD]: releasedPage('20463286') } });
+  const inFamily = (test: (family: Family) => Promise<void>) => () =>
+    inBrowser((browser, lab) => test(new Family(browser, lab)));
+
   it(
     'serves rows, objects and queues to lone new devices, and stores nothing readable',
     inFamily(async family => {
@@ -266,7 +266,8 @@ describe('a vault', () => {
     }),
   );
 
-  it(
+  // test/runtime/vault/forks.sim.test.ts has the same story.
+  long(it)(
     'takes the side that has changed a key, although both sides of a fork have compacted their logs',
     inFamily(async family => {
       const [folder, lastNight] = [family.lab.vaultsFolder, mkdtempSync(join(tmpdir(), 'vaults-'))];

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { isLong } from '../../../support/scale.ts';
 import { withLab, type Tab } from '../harness.ts';
 import { get, openPeer, untilPerfect, withServer } from '../rings.ts';
+
+/** The number of owners. The next browser has a standby copy. */
+const DEGREE = isLong ? 6 : 1;
 
 /**
  * Counts the requests that go to other browsers for a plain read, and then for a transaction that reads a key and a
@@ -35,10 +39,10 @@ function readsOf(tab: Tab): Promise<{ plain: number; transaction: number }> {
 describe('transactions in a browser with a standby copy', () => {
   it('read keys and ranges without asking other browsers, in the holder and in its sibling', () =>
     withLab({ signaling: ['--no-tunnels'] }, async lab => {
-      const options = { ...withServer(lab), role: 'member' };
+      const options = { ...withServer(lab), role: 'member', replicationDegree: String(DEGREE) };
       const browser = await lab.launch();
       const owners: Tab[] = [];
-      while (owners.length < 6) {
+      while (owners.length < DEGREE) {
         owners.push(await openPeer(browser, options, await browser.newContext()));
       }
       const context = await browser.newContext();

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import { sleep } from '../../../support/promises.ts';
-import { CROWD } from '../../../support/scale.ts';
+import { CROWD, long } from '../../../support/scale.ts';
 import { NO_GRACE, withBrowser, type Tab } from '../harness.ts';
 import { openPeer, withServer } from '../rings.ts';
 
@@ -101,7 +101,8 @@ async function untilSeparate(tabs: readonly Tab[]): Promise<void> {
 }
 
 describe('a crowd of real browsers', () => {
-  it('keeps the total of its accounts, and the last people can write', () =>
+  // test/system/turnover/turnover.sim.test.ts has the same turnover.
+  long(it)('keeps the total of its accounts, and the last people can write', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {
       const options = { ...withServer(lab), role: CROWD.role };
       const people: Tab[] = [];
@@ -132,5 +133,6 @@ describe('a crowd of real browsers', () => {
       }
 
       await Promise.all(people.map(expectTransfer));
-    }));
+    }),
+  );
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { long, TAB_COUNT } from '../../../support/scale.ts';
+import { isLong, long, TAB_COUNT } from '../../../support/scale.ts';
 import { withBrowser } from '../harness.ts';
 import {
   get,
@@ -15,7 +15,7 @@ import {
 
 describe('a ring of real tabs', () => {
   it('forms among tabs of one browser without a server, and values cross, one of a MiB among them', () =>
-    withRing(5, {}, async tabs => {
+    withRing(isLong ? 5 : 3, {}, async tabs => {
       await put(tabs[0]!, 'greeting', 'hello');
       for (const tab of tabs) assert.equal(await get(tab, 'greeting'), 'hello');
       // As large as a value may be, nearly.

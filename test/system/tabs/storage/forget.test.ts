@@ -101,24 +101,28 @@ describe('Tabring.forget', () => {
 
   // Without a goodbye from the holder, the junior can go on only if that peer runs once more.
   for (const closed of ['holder', 'sibling'] as const) {
-    it(`ends all tabs right after a ${closed} has crashed, and a junior browser goes on with all data`, () =>
-      withBrowser({ signaling: true }, async (browser, lab) => {
-        const tabs = await holderFirst(await openRing(browser, 3, withServer(lab)));
-        const other = await openPeer(browser, withServer(lab), await browser.newContext());
-        await untilPerfect([other, ...tabs]);
-        await untilShare(other, 1 / 2);
-        const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
-        for (const key of keys) await put(other, key, key);
-        await (closed === 'holder' ? tabs.shift() : tabs.pop())!.kill();
-        await forget(tabs[0]!, { network: 'test' });
-        for (const tab of tabs) {
-          assert.equal(await tab.evaluate(() => window.ring?.status), 'left');
-          await tab.waitFor(() => sessionStorage.length === 0);
-          assert.deepEqual(await kept(tab), []);
-        }
-        for (const key of keys) assert.equal(await get(other, key), key);
-        await put(other, 'afterwards', 'written');
-      }));
+    const declare = closed === 'holder' ? it : long(it);
+    declare(
+      `ends all tabs right after a ${closed} has crashed, and a junior browser goes on with all data`,
+      () =>
+        withBrowser({ signaling: true }, async (browser, lab) => {
+          const tabs = await holderFirst(await openRing(browser, 3, withServer(lab)));
+          const other = await openPeer(browser, withServer(lab), await browser.newContext());
+          await untilPerfect([other, ...tabs]);
+          await untilShare(other, 1 / 2);
+          const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
+          for (const key of keys) await put(other, key, key);
+          await (closed === 'holder' ? tabs.shift() : tabs.pop())!.kill();
+          await forget(tabs[0]!, { network: 'test' });
+          for (const tab of tabs) {
+            assert.equal(await tab.evaluate(() => window.ring?.status), 'left');
+            await tab.waitFor(() => sessionStorage.length === 0);
+            assert.deepEqual(await kept(tab), []);
+          }
+          for (const key of keys) assert.equal(await get(other, key), key);
+          await put(other, 'afterwards', 'written');
+        }),
+    );
   }
 
   it('ends a join under way, and a join that starts meanwhile begins without the data', () =>
