@@ -22,12 +22,18 @@ describe('the monkey notices', () => {
     assert.throws(() => checkLedger({ transfers: [], balances: moved(5) }, []), /balances/);
   });
 
-  it('the loss of a row that was just confirmed, and reports the state of the tabs', () =>
+  it('the loss of a known row', () => {
+    const ledger = { transfers: [ROW], balances: moved(5) };
+    assert.throws(() => checkLedger(ledger, ['first', 'second']), /rows are lost \(1\): second/);
+  });
+
+  long(it)('the loss of a row that was just confirmed, and reports the state of the tabs', () =>
     failsAfter(
       `bank.write().then(bank.joined).then(async ({ transfers }) =>
         transfers.delete((await transfers.where({}).orderBy('name', { reverse: true }).first()).id))`,
       /rows are lost \(1\).*bob\.1 opens.*lock held.*npm run monkey -- --seed 1/s,
-    ));
+    ),
+  );
 
   long(it)('a list that is not current', () =>
     failsAfter(`document.querySelector('ul').outerHTML += ''`, /a current list in ann\.1/),

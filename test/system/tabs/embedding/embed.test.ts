@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { before, describe, it } from 'node:test';
+import { after, before, describe, it } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import type { BrowserContext } from 'playwright-core';
 import type * as Elements from '../../../../src/elements/index.ts';
 import { buildPackage, DIST } from '../../../support/runner/package.ts';
 import { temporaryFolder } from '../../../support/runner/built.ts';
-import { NO_GRACE, withBrowser, withLab, type Tab } from '../harness.ts';
+import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../harness.ts';
 import { untilShown } from '../rings.ts';
 
 /** The page of docs/reference/elements.md: nothing but the one file and two elements. */
@@ -34,6 +35,14 @@ const SHARED = `<!doctype html><title>shared</title>
 <script>document.querySelector('tab-ring').setAttribute('signaling', location.search.slice(1))</script>
 <script type="module" src="/tabring-elements.js"></script>`;
 
+const PAGES = {
+  '/page.html': PAGE,
+  '/twice.html': TWICE,
+  '/frame.html': FRAME,
+  '/status.html': STATUS,
+  '/shared.html': SHARED,
+};
+
 type Copies = { readonly [name in 'first' | 'second']: typeof Elements };
 
 const FILE = join(DIST, 'tabring-elements.js');
@@ -52,34 +61,43 @@ function shown(tab: Tab): Promise<{ words: string; peers: string[]; count: numbe
 }
 
 describe('the built elements', () => {
-  before(buildPackage);
+  let lab: Lab;
+  let browser: TabBrowser;
+
+  before(async () => {
+    buildPackage();
+    lab = await Lab.start({ folder: DIST, pages: PAGES, ...NO_GRACE });
+    browser = await lab.launch();
+  });
+  after(() => lab.close());
+
+  /** Runs a test in a new context of the shared browser. */
+  async function withContext(test: (context: BrowserContext) => Promise<void>): Promise<void> {
+    await using context = await browser.newContext();
+    await test(context);
+  }
 
   it('count the open tabs of two browsers, one of which runs the peer of a closed tab', () =>
-    withBrowser(
-      { folder: DIST, pages: { '/page.html': SHARED }, ...NO_GRACE },
-      async (browser, lab) => {
-        const path = `/page.html?${lab.signaling.url}`;
-        const holder = await browser.openTab(path);
-        await untilShown(holder, 1);
-        const tabs = [
-          await browser.openTab(path),
-          await browser.openTab(path, await browser.newContext()),
-        ];
-        for (const tab of tabs) await untilShown(tab, 3);
-        await holder.page.close();
-        for (const tab of tabs) {
-          await tab.page.getByRole('option', { name: 'from a closed tab' }).waitFor();
-          await untilShown(tab, 3);
-          assert.equal((await shown(tab)).words, '2 peers');
-        }
-      },
-    ));
+    withContext(async context => {
+      await using elsewhere = await browser.newContext();
+      const path = `/shared.html?${lab.signaling.url}`;
+      const holder = await browser.openTab(path, context);
+      await untilShown(holder, 1);
+      const tabs = [await browser.openTab(path, context), await browser.openTab(path, elsewhere)];
+      for (const tab of tabs) await untilShown(tab, 3);
+      await holder.page.close();
+      for (const tab of tabs) {
+        await tab.page.getByRole('option', { name: 'from a closed tab' }).waitFor();
+        await untilShown(tab, 3);
+        assert.equal((await shown(tab)).words, '2 peers');
+      }
+    }));
 
   it('make a ring out of one script and two elements, on a static host', () =>
-    withBrowser({ folder: DIST, pages: { '/page.html': PAGE } }, async browser => {
-      const first = await browser.openTab('/page.html');
+    withContext(async context => {
+      const first = await browser.openTab('/page.html', context);
       await untilShown(first, 1);
-      const second = await browser.openTab('/page.html');
+      const second = await browser.openTab('/page.html', context);
       for (const tab of [first, second]) {
         await untilShown(tab, 2);
         const { words, peers, count } = await shown(tab);
@@ -101,8 +119,8 @@ describe('the built elements', () => {
     }));
 
   it('may come twice in one page: both copies work, with one set of elements', () =>
-    withLab({ folder: DIST, pages: { '/twice.html': TWICE } }, async lab => {
-      const tab = await (await lab.launch()).openTab('/twice.html');
+    withContext(async context => {
+      const tab = await browser.openTab('/twice.html', context);
       await tab.waitFor(() => 'first' in window && 'second' in window, { what: 'both are loaded' });
       const found = await tab.evaluate(async () => {
         const { first, second } = window as unknown as Copies;
@@ -126,10 +144,14 @@ describe('the built elements', () => {
     }));
 
   it('work on a page opened from disk that has them inside itself', () =>
-    withBrowser({ folder: DIST }, async browser => {
+    withContext(async context => {
       const folder = temporaryFolder();
       writeFileSync(join(folder, 'page.html'), '<tab-ring network="disk"></tab-ring>');
-      const tabs = await browser.openTabs(2, pathToFileURL(join(folder, 'page.html')).href);
+      const tabs = await browser.openTabs(
+        2,
+        pathToFileURL(join(folder, 'page.html')).href,
+        context,
+      );
       for (const tab of tabs) await tab.page.addScriptTag({ path: FILE, type: 'module' });
       for (const tab of tabs) {
         await tab.waitFor(() => document.querySelector('tab-ring')?.ring?.status === 'joined');
@@ -137,8 +159,8 @@ describe('the built elements', () => {
     }));
 
   it('say why they keep nothing in a sandboxed frame', () =>
-    withLab({ folder: DIST, pages: { '/frame.html': FRAME } }, async lab => {
-      const tab = await (await lab.launch()).openTab('/frame.html');
+    withContext(async context => {
+      const tab = await browser.openTab('/frame.html', context);
       const frame = tab.page.frames()[1]!;
       await frame.addScriptTag({ path: FILE, type: 'module' });
       const alert = frame.getByRole('alert');
@@ -146,19 +168,18 @@ describe('the built elements', () => {
       assert.match(await alert.innerText(), /sandboxed frame.*allow-same-origin.*store: 'memory'/);
     }));
 
-  it('found nothing on plain http, unless the page asks to keep its data in memory', () =>
-    withLab({ folder: DIST, pages: { '/status.html': STATUS } }, async lab => {
-      // Not a name that browsers trust, as they do localhost.
-      const browser = await lab.launch({
-        args: ['--host-resolver-rules=MAP plain.test 127.0.0.1, MAP * ~NOTFOUND'],
-      });
-      const tab = await browser.openTab(lab.url.replace('127.0.0.1', 'plain.test') + 'status.html');
-      await tab.page.getByText(/cannot store data, because it was not loaded over https/).waitFor();
+  it('found nothing on plain http, unless the page asks to keep its data in memory', async () => {
+    // Not a name that browsers trust, as they do localhost.
+    const mapped = await lab.launch({
+      args: ['--host-resolver-rules=MAP plain.test 127.0.0.1, MAP * ~NOTFOUND'],
+    });
+    const tab = await mapped.openTab(lab.url.replace('127.0.0.1', 'plain.test') + 'status.html');
+    await tab.page.getByText(/cannot store data, because it was not loaded over https/).waitFor();
 
-      await tab.evaluate(() => document.querySelector('tab-ring')!.setAttribute('store', 'memory'));
-      const caveat = tab.page.getByText(
-        'not loaded over https, so this tab keeps data in memory only',
-      );
-      await caveat.waitFor();
-    }));
+    await tab.evaluate(() => document.querySelector('tab-ring')!.setAttribute('store', 'memory'));
+    const caveat = tab.page.getByText(
+      'not loaded over https, so this tab keeps data in memory only',
+    );
+    await caveat.waitFor();
+  });
 });

@@ -1,10 +1,26 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
+import { after, before, describe, it } from 'node:test';
+import type { BrowserContext } from 'playwright-core';
 import { BLOCKS } from '../../../project/documentation/pages.ts';
-import { withBrowser, type Tab, type TabBrowser } from '../harness.ts';
+import { Lab, type Tab, type TabBrowser } from '../harness.ts';
 import type { Routes } from '../pages/routes.ts';
 
 const PAGE = '/test/system/tabs/pages/routes.html';
+
+let lab: Lab;
+let browser: TabBrowser;
+
+before(async () => {
+  lab = await Lab.start();
+  browser = await lab.launch();
+});
+after(() => lab.close());
+
+/** Runs a test in a new context of the shared browser. */
+async function withContext(test: (context: BrowserContext) => Promise<void>): Promise<void> {
+  await using context = await browser.newContext();
+  await test(context);
+}
 
 function go(tab: Tab, route: Parameters<Routes['go']>[0]): Promise<void> {
   return tab.evaluate(given => window.routes.go(given), route);
@@ -16,8 +32,8 @@ function sees(tab: Tab, text: string): Promise<unknown> {
   });
 }
 
-async function openList(browser: TabBrowser): Promise<Tab> {
-  const tab = await browser.openTab(PAGE);
+async function openList(context: BrowserContext): Promise<Tab> {
+  const tab = await browser.openTab(PAGE, context);
   await go(tab, {});
   await sees(tab, '0 likes, bills: ');
   await tab.evaluate(async () => {
@@ -29,10 +45,10 @@ async function openList(browser: TabBrowser): Promise<Tab> {
 
 describe('a React page with routes', () => {
   it('drops the rows at a logout in another tab, and no open tab joins again before it is reloaded', () =>
-    withBrowser({}, async browser => {
-      const list = await openList(browser);
-      const neverJoined = await browser.openTab(PAGE);
-      const settings = await browser.openTab(PAGE);
+    withContext(async context => {
+      const list = await openList(context);
+      const neverJoined = await browser.openTab(PAGE, context);
+      const settings = await browser.openTab(PAGE, context);
 
       await settings.evaluate(() => window.routes.logOut());
       await sees(list, 'error: forgotten');
@@ -55,8 +71,8 @@ describe('a React page with routes', () => {
     }));
 
   it('goes on when a route returns from <Activity> after its ring has closed', () =>
-    withBrowser({}, async browser => {
-      const tab = await openList(browser);
+    withContext(async context => {
+      const tab = await openList(context);
       await go(tab, { mode: 'hidden' });
       await tab.waitFor(() => window.routes.ring!.status === 'left');
 
@@ -68,12 +84,11 @@ describe('a React page with routes', () => {
     }));
 
   it('searches in a tunnel, says why other code is missing, and loads that code afterwards', () =>
-    withBrowser({}, async browser => {
-      const { context } = browser;
+    withContext(async context => {
       const fetched = context.waitForEvent('request', request =>
         request.url().includes('/search-index-'),
       );
-      const tab = await openList(browser);
+      const tab = await openList(context);
       // The page has asked for the file by itself. This waits for the files that it imports.
       await tab.page.evaluate(`import('${(await fetched).url()}').then(() => {})`);
       await tab.evaluate(() => window.routes.bills!.ready());
@@ -96,9 +111,9 @@ describe('a React page with routes', () => {
     }));
 
   it("starts with the manual's code in an app's own browser, which has no service workers", () =>
-    withBrowser({}, async browser => {
-      await browser.context.addInitScript('delete Navigator.prototype.serviceWorker');
-      const { page } = await browser.openTab(PAGE);
+    withContext(async context => {
+      await context.addInitScript('delete Navigator.prototype.serviceWorker');
+      const { page } = await browser.openTab(PAGE, context);
       const blocks = BLOCKS.filter(({ code }) => code.includes('navigator.serviceWorker'));
       assert.notEqual(blocks.length, 0);
 

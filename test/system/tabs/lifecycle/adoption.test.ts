@@ -17,11 +17,9 @@ function untilAloneInTab(tab: Tab): Promise<unknown> {
 }
 
 // In spread placement every tab has cells, which its adopter has to hand over.
-for (const [placement, suite] of [
-  ['auto', describe],
-  ['spread', long(describe)],
-] as const) {
-  suite(`tabs of one profile (${placement} placement)`, () => {
+for (const placement of ['auto', 'spread']) {
+  // `runtime/adoption.page` ends several pages and their adopters, and `holder.test.ts` kills a real tab.
+  long(describe)(`tabs of one profile (${placement} placement)`, () => {
     it('lose nothing when eight of nine are closed or killed at random moments', () =>
       withBrowser({ profile: true }, async browser => {
         const tabs = await openRing(browser, 9, { placement });
@@ -47,7 +45,7 @@ for (const [placement, suite] of [
         assert.deepEqual((await readAll(last)).wrong, []);
       }));
 
-    long(it)('bring everything back when all of them were closed, and one is opened', () =>
+    it('bring everything back when all of them were closed, and one is opened', () =>
       withBrowser({ profile: true }, async browser => {
         const tabs = await openRing(browser, 6, { placement });
         await untilPerfect(tabs, 60_000);
@@ -64,7 +62,6 @@ for (const [placement, suite] of [
         assert.deepEqual(wrong, []);
         await untilAloneInTab(tab);
         assert.deepEqual((await readAll(tab)).wrong, []);
-      }),
-    );
+      }));
   });
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { temporaryFolder } from '../../../support/runner/built.ts';
+import { long } from '../../../support/scale.ts';
 import { addPhoto, openAlbum } from '../albums.ts';
 import { NO_GRACE, withBrowser, type Tab } from '../harness.ts';
 import { withServer } from '../rings.ts';
@@ -30,6 +31,24 @@ async function addBesideFrozen(front: Tab): Promise<void> {
   });
 }
 
+async function untilServing(front: Tab): Promise<void> {
+  await front.waitFor(
+    async () => {
+      const { held = [] } = await navigator.locks.query();
+      const holderOf = (end: string) => held.find(({ name }) => name?.endsWith(end))?.clientId;
+      return holderOf('/serve') === holderOf(`/${window.album.ring.id}`);
+    },
+    { what: 'the visible tab serves the files', timeoutMs: 40_000 },
+  );
+}
+
+async function untilListed(tab: Tab, count: number): Promise<void> {
+  await tab.waitFor(wanted => window.album.source.state.rows.length === wanted, {
+    arg: count,
+    timeoutMs: 40_000,
+  });
+}
+
 /** The committed entries, each with the beginning of its photo. */
 function readAll(tab: Tab): Promise<string[]> {
   return tab.evaluate(async () => {
@@ -46,7 +65,8 @@ function readAll(tab: Tab): Promise<string[]> {
 }
 
 describe('a frozen tab with an offline collection and files', { concurrency: 2 }, () => {
-  it('lets the visible tab save, send and serve, and catches up when it resumes', () =>
+  // The next test checks the same, with a vault and at a worse moment.
+  long(it)('lets the visible tab save, send and serve, and catches up when it resumes', () =>
     withBrowser({ lifecycle: true }, async browser => {
       const back = await openAlbum(browser);
       await addPhoto(back, 'first');
@@ -54,19 +74,13 @@ describe('a frozen tab with an offline collection and files', { concurrency: 2 }
       await freeze(back, front);
 
       await addBesideFrozen(front);
-      await front.waitFor(
-        async () => {
-          const { held = [] } = await navigator.locks.query();
-          const holderOf = (end: string) => held.find(({ name }) => name?.endsWith(end))?.clientId;
-          return holderOf('/serve') === holderOf(`/${window.album.ring.id}`);
-        },
-        { what: 'the visible tab serves the files', timeoutMs: 40_000 },
-      );
+      await untilServing(front);
 
       await back.resume();
-      await back.waitFor(() => window.album.source.state.rows.length === 3, { timeoutMs: 40_000 });
+      await untilListed(back, 3);
       assert.deepEqual(await readAll(back), ['first: first', 'note', 'photo: photo']);
-    }));
+    }),
+  );
 
   it('gives way in the middle of an upload and of a write, and finishes both later', () => {
     const signaling = [...NO_GRACE.signaling, '--vaults', temporaryFolder()];
@@ -107,10 +121,12 @@ describe('a frozen tab with an offline collection and files', { concurrency: 2 }
       await freeze(back, front);
 
       await addBesideFrozen(front);
+      await untilServing(front);
       assert.deepEqual(await readAll(front), ['first: first', 'note', 'photo: photo']);
 
       await back.resume();
       await back.waitFor(() => document.title === 'saved', { timeoutMs: 40_000 });
+      await untilListed(back, 4);
       assert.deepEqual(await readAll(back), ['first: first', 'last', 'note', 'photo: photo']);
       assert.deepEqual(await back.evaluate(() => window.album.outbox.state.rejected), []);
     });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { long } from '../../../support/scale.ts';
+import { isLong, long } from '../../../support/scale.ts';
 import { withBrowser, type Tab, type TabBrowser } from '../harness.ts';
 import {
   get,
@@ -122,7 +122,7 @@ async function freeze(tab: Tab): Promise<void> {
 
 describe('a tab that is frozen', () => {
   it('leaves its peer to the others at once, and begins anew when it is back', () =>
-    withHiddenRing(4, async tabs => {
+    withHiddenRing(isLong ? 4 : 3, async tabs => {
       await put(tabs[0]!, 'greeting', 'old');
       const [frozen, ...others] = tabs;
       const before = await runOf(frozen!);
@@ -189,7 +189,7 @@ describe('a tab that is frozen', () => {
   );
 
   it('in the middle of writing keeps what it confirmed', () =>
-    withHiddenRing(3, async tabs => {
+    withHiddenRing(isLong ? 3 : 2, async tabs => {
       const before = await runOf(tabs[0]!);
       await tabs[0]!.evaluate(() => {
         Object.assign(window, { outcomes: [], ended: new AbortController() });
@@ -236,7 +236,7 @@ describe('a tab that is frozen', () => {
   it('while it joins goes on with that when it is back', () =>
     withBrowser({ lifecycle: true }, async browser => {
       const tab = await browser.openTab(ringPath({ wait: '' }));
-      const others = await openRing(browser, 2);
+      const others = await openRing(browser, isLong ? 2 : 1);
       await hideAll(browser, [tab, ...others]);
       await tab.evaluate(() => {
         const joining = window.Tabring.join({ network: 'test' });
@@ -257,7 +257,7 @@ describe('a tab that is frozen', () => {
 
 describe('a tab that goes to another page', () => {
   it('and back is on the ring again, with the value that was written meanwhile', () =>
-    withRing(3, { lifecycle: true }, async (tabs, _, lab) => {
+    withRing(isLong ? 3 : 2, { lifecycle: true }, async (tabs, _, lab) => {
       await put(tabs[0]!, 'greeting', 'old');
       const [gone, ...others] = tabs;
       const before = await runOf(gone!);
@@ -311,7 +311,7 @@ describe('a tab that goes to another page', () => {
 
 describe('a tab that is hidden', () => {
   it('stays on the ring, answers and is not suspected', () =>
-    withHiddenRing(3, async tabs => {
+    withHiddenRing(isLong ? 3 : 2, async tabs => {
       await put(tabs[0]!, 'greeting', 'hello');
       await noteLines(tabs);
       const before = await Promise.all(tabs.map(runOf));
@@ -338,7 +338,7 @@ describe('a tab that is hidden', () => {
 
 describe('a tab that is closed', () => {
   it('says goodbye: the others need no failure detector to close the ring behind it', () =>
-    withRing(4, { lifecycle: true }, async tabs => {
+    withRing(isLong ? 4 : 3, { lifecycle: true }, async tabs => {
       const closing = tabs.shift()!;
       const before = await runOf(closing);
       await noteLines(tabs);

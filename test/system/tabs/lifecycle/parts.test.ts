@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
+import { after, before, describe, it } from 'node:test';
 import { Deferred } from '../../../../src/runtime/wait.ts';
 import { sleep } from '../../../support/promises.ts';
 import { long } from '../../../support/scale.ts';
 import type { BrowserContext, Request, Route } from 'playwright-core';
-import { withBrowser } from '../harness.ts';
+import { Lab, withBrowser, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/collections.ts';
 import { get, openPeer, put, ringPath, untilPerfect, withServer } from '../rings.ts';
 
@@ -29,15 +29,29 @@ function untilLoaded(context: BrowserContext, part: string): Promise<Request> {
   return context.waitForEvent('requestfinished', request => request.url().includes(`/${part}-`));
 }
 
+let lab: Lab;
+let browser: TabBrowser;
+
+before(async () => {
+  lab = await Lab.start({ signaling: true });
+  browser = await lab.launch();
+});
+after(() => lab.close());
+
+/** Runs a test in a new context of the shared browser. */
+async function withContext(test: (context: BrowserContext) => Promise<void>): Promise<void> {
+  await using context = await browser.newContext();
+  await test(context);
+}
+
 describe('parts of the library that the first tab loads after it has joined', () => {
   it('delay neither the join nor a write, and are there when the server is gone', () =>
-    withBrowser({}, async browser => {
-      const { context } = browser;
+    withContext(async context => {
       const served = new Deferred<void>();
       for (const part of LATE_PARTS) {
         await onPart(context, part, route => served.reached.then(() => route.continue()));
       }
-      const first = await openPeer(browser, { mayContinue: '' });
+      const first = await openPeer(browser, { mayContinue: '' }, context);
       await put(first, 'greeting', 'hello');
       const loaded = Promise.all(LATE_PARTS.map(part => untilLoaded(context, part)));
       served.reach();
@@ -47,13 +61,13 @@ describe('parts of the library that the first tab loads after it has joined', ()
       }
       await first.page.route('**/*', route => route.abort());
       await first.evaluate(() => window.ring!.continueWithout());
-      assert.equal(await get(await openPeer(browser), 'greeting'), 'hello');
+      assert.equal(await get(await openPeer(browser, {}, context), 'greeting'), 'hello');
     }));
 
   it('are reported as a problem if they are missing', () =>
-    withBrowser({}, async browser => {
-      await onPart(browser.context, 'upkeep', route => route.fulfill({ status: 404 }));
-      const tab = await browser.openTab(ringPath({ wait: '' }));
+    withContext(async context => {
+      await onPart(context, 'upkeep', route => route.fulfill({ status: 404 }));
+      const tab = await browser.openTab(ringPath({ wait: '' }), context);
       const message = await tab.evaluate(async () => {
         const ring = await window.Tabring.join({ network: 'test' });
         return new Promise<string>(resolve =>
@@ -66,13 +80,13 @@ describe('parts of the library that the first tab loads after it has joined', ()
 
 describe('parts of the library that are loaded while a page joins', () => {
   it('are missed with a clear error', () =>
-    withBrowser({ signaling: true }, async (browser, lab) => {
-      const loaded = Promise.all(PARTS.map(part => untilLoaded(browser.context, part)));
-      await openPeer(browser, withServer(lab)); // The first tab needs no link to join.
+    withContext(async context => {
+      const loaded = Promise.all(PARTS.map(part => untilLoaded(context, part)));
+      await openPeer(browser, withServer(lab), context); // The first tab needs no link to join.
       await loaded;
       for (const part of PARTS) {
-        const asked = await onPart(browser.context, part, route => route.fulfill({ status: 404 }));
-        const tab = await browser.openTab(ringPath({ ...withServer(lab), wait: '' }));
+        const asked = await onPart(context, part, route => route.fulfill({ status: 404 }));
+        const tab = await browser.openTab(ringPath({ ...withServer(lab), wait: '' }), context);
         assert.equal(asked(), 0, 'nothing is loaded before the page joins');
         const [code, message] = await tab.evaluate(async signaling => {
           const join = window.Tabring.join({ network: 'test', signaling });
@@ -83,7 +97,7 @@ describe('parts of the library that are loaded while a page joins', () => {
         assert.equal(code, 'unreachable', part);
         assert.match(String(message), /a file of tabring cannot be loaded: load the page again/);
         await tab.close();
-        await browser.context.unrouteAll();
+        await context.unrouteAll();
       }
     }));
 
@@ -146,9 +160,9 @@ describe('parts of the library that a page with collections loads', () => {
     ['ring-backend', false],
   ] as const) {
     it(`are missed with a clear error: ${part}`, () =>
-      withBrowser({}, async browser => {
-        await onPart(browser.context, part, route => route.fulfill({ status: 404 }));
-        const tab = await browser.openTab(PAGE);
+      withContext(async context => {
+        await onPart(context, part, route => route.fulfill({ status: 404 }));
+        const tab = await browser.openTab(PAGE, context);
         const message = await tab.evaluate(async isOffline => {
           const ring = await window.Tabring.join({ network: 'test' });
           const tasks = window.collections.collection(ring, 'tasks', { offline: isOffline });

@@ -6,6 +6,7 @@ import type { JoinOptions, TabringError } from '../../../../src/index.ts';
 import type { Files } from '../../../../src/services/files/index.ts';
 import type { Player } from '../../../../src/services/streams/index.ts';
 import type { Person, TestNetwork } from '../../../../src/testing/index.ts';
+import { long } from '../../../support/scale.ts';
 import { NO_GRACE, withLab } from '../harness.ts';
 import type {} from '../pages/ring.ts';
 import type {} from '../pages/services.ts';
@@ -85,11 +86,11 @@ async function lockAfterHandOver(locked: Phone, other: Phone): Promise<void> {
 }
 
 describe('a phone in a pocket', () => {
-  for (const [setup, options] of [
-    ['without a vault', {}],
-    ['with a vault', VAULT],
+  for (const [setup, options, test] of [
+    ['without a vault', {}, it],
+    ['with a vault', VAULT, long(it)], // `api/phones/pocket.sim` hands a vault's run over.
   ] as const) {
-    it(
+    test(
       `finishes the writes begun 0 and 50 ms before, holds nobody up, and catches up, ${setup}`,
       withNetwork(async net => {
         const [ann, bob] = [await enter(net, options), await enter(net, options)];

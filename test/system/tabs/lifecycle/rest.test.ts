@@ -2,6 +2,7 @@
 // Method: each context is a device without WebRTC, so its links are tunnels. The test counts the alarms of a page's clock.
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { long } from '../../../support/scale.ts';
 import { OLD, withRelease } from '../../releases/page.ts';
 import {
   DELETE_WEBRTC,
@@ -99,7 +100,8 @@ describe('tabs at rest', { concurrency: 2 }, () => {
       assert.equal(await bob.evaluate(write), 'of Ann and Bob');
     }));
 
-  it('wake for a tab of the last release, and both work', () =>
+  // `runtime/vault/rest.sim` has the same story.
+  long(it)('wake for a tab of the last release, and both work', () =>
     withRelease('20463286', NO_GRACE, async (browser, lab) => {
       const ann = await open(browser, lab);
       await ann.evaluate(() => window.ring!.put('key', 'of Ann'));
@@ -111,5 +113,6 @@ describe('tabs at rest', { concurrency: 2 }, () => {
       await old.evaluate(() => window.ring!.put('key', 'of the older tab'));
       assert.equal(await ann.evaluate(() => window.ring!.get('key')), 'of the older tab');
       assert.equal((await countsOf(ann)).wakings, before.wakings + 1);
-    }));
+    }),
+  );
 });

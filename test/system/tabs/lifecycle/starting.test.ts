@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { long } from '../../../support/scale.ts';
 import { NO_GRACE, withBrowser, type Tab } from '../harness.ts';
 import { get, openPeer, put, ringPath, untilShare, untilJoined, withServer } from '../rings.ts';
 
@@ -54,7 +55,8 @@ describe('the Back button', () => {
 });
 
 describe('a new device', { concurrency: 2 }, () => {
-  it('waits for a page that is between two pages, or isolated', () =>
+  // `signaling/rendezvous` has both cases, and in `recovery/first-write` a real device waits.
+  long(it)('waits for a page that is between two pages, or isolated', () =>
     withBrowser({ signaling: true }, async (browser, lab) => {
       const path = ringPath(withServer(lab));
       const ann = await openPeer(browser, withServer(lab));
@@ -83,7 +85,8 @@ describe('a new device', { concurrency: 2 }, () => {
       await bob.kill();
       await ann.waitFor(() => window.ring!.status === 'isolated');
       assert.equal(await join(cy), 'booked');
-    }));
+    }),
+  );
 
   it('is not kept waiting by a page that has forgotten the network, or had it only in memory', () =>
     withBrowser({ signaling: true }, async (browser, lab) => {

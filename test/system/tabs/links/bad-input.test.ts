@@ -26,7 +26,7 @@ import {
   withRing,
 } from '../rings.ts';
 import type {} from '../pages/stranger.ts';
-import { long } from '../../../support/scale.ts';
+import { isLong, long } from '../../../support/scale.ts';
 
 /**
  * What a ring must bear from outside: addresses that are none, servers that are something else, a
@@ -99,7 +99,8 @@ describe('joining through a signaling address', () => {
       await Promise.all(NO_SERVERS.map(tryToJoin));
     }));
 
-  it('that is none does no harm to tabs of one browser that find each other', () =>
+  // In `signaling/combined-bootstrap`, a tab joins through a sibling while its server fails.
+  long(it)('that is none does no harm to tabs of one browser that find each other', () =>
     withBrowser({}, async browser => {
       const tabs = await openRing(browser, 2);
       // Only a network's first write needs the server. A tab without one leaves no note of that write.
@@ -112,7 +113,8 @@ describe('joining through a signaling address', () => {
         await put(tabs[2]!, 'greeting', 'hello');
         assert.equal(await get(tabs[0]!, 'greeting'), 'hello');
       });
-    }));
+    }),
+  );
 });
 
 /** The number of bytes stored under each key, or what the read ended with. */
@@ -193,7 +195,8 @@ describe('a full disk', () => {
     );
   }
 
-  it('that belongs to a new tab makes its joining end with store-full', () =>
+  // `runtime/store/indexeddb-store.page` opens a store that finds no room.
+  long(it)('that belongs to a new tab makes its joining end with store-full', () =>
     withBrowser({ profile: true }, async (browser, lab) => {
       const setQuota = await quotaOf(lab, browser);
       const tab = await browser.openTab(ringPath({ wait: '' }));
@@ -207,11 +210,13 @@ describe('a full disk', () => {
       assert.equal(code, 'store-full');
       await setQuota();
       await openRing(browser, 1);
-    }));
+    }),
+  );
 });
 
 describe('IndexedDB that is refused', () => {
-  it('makes joining end with store-failed, and a ring in memory works all the same', () =>
+  // `api/tabring.page` joins where IndexedDB is refused.
+  long(it)('makes joining end with store-failed, and a ring in memory works all the same', () =>
     withBrowser({}, async browser => {
       await browser.context.addInitScript(() => {
         IDBFactory.prototype.open = () => {
@@ -225,7 +230,8 @@ describe('IndexedDB that is refused', () => {
       await untilPerfect(tabs);
       await put(tabs[0]!, 'greeting', 'hello');
       assert.equal(await get(tabs[1]!, 'greeting'), 'hello');
-    }));
+    }),
+  );
 });
 
 /** A sum of counters over tabs. */
@@ -247,7 +253,7 @@ async function untilCounted(tabs: readonly Tab[], names: readonly string[], atLe
 
 describe('a stranger that opens a link to a tab of the ring', () => {
   it('as a peer, and floods it with garbage, does no harm, and is counted', () =>
-    withRing(3, {}, async (tabs, browser) => {
+    withRing(isLong ? 3 : 2, {}, async (tabs, browser) => {
       await put(tabs[0]!, 'before', 'here');
       const stranger = await browser.openTab(STRANGER);
       const link = await stranger.evaluate(() => window.stranger.connect('test'));
@@ -309,7 +315,7 @@ describe('a stranger that opens a link to a tab of the ring', () => {
   );
 
   it('and says hello as a tab of the ring is no danger to it', () =>
-    withRing(3, {}, async (tabs, browser) => {
+    withRing(isLong ? 3 : 2, {}, async (tabs, browser) => {
       const stranger = await browser.openTab(STRANGER);
       const ids = await idsOf(tabs);
       for (const peer of ids) {
