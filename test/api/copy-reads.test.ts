@@ -3,6 +3,7 @@ import type { Tabring, Transaction } from '../../src/index.ts';
 import type { SimulationOptions } from '../../src/simulation/index.ts';
 import { codeOf } from '../support/errors.ts';
 import { olderCores } from '../support/older-core.ts';
+import { long } from '../support/scale.ts';
 import { NETWORK, withRings } from '../support/world.ts';
 import { inPlace, PLACES } from './places.ts';
 
@@ -100,7 +101,9 @@ for (const place of ['standby', 'sibling of a standby'] as const) {
         }
       }));
 
-    it('avoids the copy while another tab keeps writing the key, and no longer', () =>
+    const declare = place === 'standby' ? it : long(it);
+
+    declare('avoids the copy while another tab keeps writing the key, and no longer', () =>
       inPlace(place, async ({ ring, other, tripsOf }) => {
         let runCount = 0;
         for (let i = 0; i < 10; i++) {
@@ -111,9 +114,10 @@ for (const place of ['standby', 'sibling of a standby'] as const) {
         await increment(ring);
         expect(await tripsOf(() => increment(ring))).to.equal(1);
         expect(await other.get('count')).to.equal(22);
-      }));
+      }),
+    );
 
-    it('avoids the copy while another tab keeps writing the range', () =>
+    declare('avoids the copy while another tab keeps writing the range', () =>
       inPlace(place, async ({ ring, other }) => {
         let runCount = 0;
         for (let i = 0; i < 10; i++) {
@@ -124,7 +128,8 @@ for (const place of ['standby', 'sibling of a standby'] as const) {
           });
         }
         expect(runCount).to.equal(11);
-      }));
+      }),
+    );
 
     it('does not delay a read of a range outside a transaction', () =>
       inPlace(place, async ({ ring, other, tripsOf }) => {

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../src/index.ts';
 import { Simulation } from '../../src/simulation/index.ts';
+import { long } from '../support/scale.ts';
 
 /* Goal: a write just after a sleep has a known outcome. Method: a laptop sleeps in virtual time. */
 
@@ -35,18 +36,22 @@ describe('a tab that has just woken up', () => {
   for (const vault of [true, false]) {
     for (const isFirst of [false, true]) {
       const who = `the ${isFirst ? 'first' : 'second'} tab, ${vault ? 'with' : 'without'} a vault`;
+      // Each tab and each kind of network gets both calls, but not in every combination.
+      const [ofPut, ofTransaction] = vault === isFirst ? [long(it), it] : [it, long(it)];
 
-      it(`commits a put (${who})`, () =>
+      ofPut(`commits a put (${who})`, () =>
         afterSleep({ vault, isFirst }, async (_, sleeper, other) => {
           await sleeper.put('note', 'new');
           expect(await other.get('note')).to.equal('new');
-        }));
+        }),
+      );
 
-      it(`commits a transaction once (${who})`, () =>
+      ofTransaction(`commits a transaction once (${who})`, () =>
         afterSleep({ vault, isFirst, awakeMs: 300 }, async (_, sleeper, other) => {
           await sleeper.transaction(async tx => tx.put('note', `${await tx.get<string>('note')}!`));
           expect(await other.get('note')).to.equal('old!');
-        }));
+        }),
+      );
     }
   }
 

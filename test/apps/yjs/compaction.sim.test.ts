@@ -10,11 +10,11 @@ import { append, JOIN, SETTLE_MS, textOf, withWriters } from './writers.ts';
 const bytesOf = (rows: readonly DocumentRow[]): number => sum(rows, row => sizeOf({ ...row }));
 
 describe('the compaction of Yjs documents', () => {
-  for (const [burst, pauseMs] of [
-    [isLong ? 25 : 500, 250],
-    [50_000, 0],
+  for (const [declare, burst, pauseMs] of [
+    [it, isLong ? 25 : 500, 250],
+    [long(it), 50_000, 0],
   ] as const) {
-    it(
+    declare(
       `keeps 50,000 keystrokes in bursts of ${burst} within three times the document`,
       withWriters(async (writers, home) => {
         const ann = await writers.synced(home);

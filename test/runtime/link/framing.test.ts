@@ -10,6 +10,7 @@ import {
 } from '../../../src/runtime/link/framing.ts';
 import { MESSAGE_BYTES_MAX } from '../../../src/runtime/link/link.ts';
 import { expectMessages, filled } from '../../support/conformance/link.ts';
+import { isLong } from '../../support/scale.ts';
 
 function takeAll(reassembler: Reassembler, frames: readonly Uint8Array[]): Uint8Array[] {
   return frames.map(frame => reassembler.take(frame)).filter(message => message !== null);
@@ -88,7 +89,7 @@ describe('framing', () => {
         expectMessages(got, [filled(bytes, 5)]);
         droppedCount += reassembler.malformedCount;
       }),
-      { numRuns: 500, seed: 1 },
+      { numRuns: isLong ? 500 : 250, seed: 1 },
     );
     expect(droppedCount, 'too mild a test').to.be.above(1_000);
   });

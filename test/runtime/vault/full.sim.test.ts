@@ -11,6 +11,7 @@ import { queue } from '../../../src/services/queues/index.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
 import { simulatedDevice } from '../../../src/testing/simulation/index.ts';
 import { bytesOf } from '../../snapshots/world.ts';
+import { long } from '../../support/scale.ts';
 import { noise } from './group-life/book.ts';
 import { codeOf, HOME, inHome, type Home } from './home.ts';
 
@@ -100,7 +101,9 @@ const EVENTS: Record<
 
 describe('a full vault', () => {
   for (const [name, happen] of Object.entries(EVENTS)) {
-    it(
+    // Each other event includes a night.
+    const declare = name === 'a night' ? long(it) : it;
+    declare(
       `is read and shrinks on a new device after ${name}`,
       inHome(async home => {
         const { secret = HOME.secret, version = 0 } = await happen(home, await fill(home));

@@ -5,7 +5,7 @@ import { BEAT_MS } from '../../../src/core/kernel/beat.ts';
 import type { Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import { olderCores } from '../../support/older-core.ts';
-import { sample } from '../../support/scale.ts';
+import { long, sample } from '../../support/scale.ts';
 import { codeOf, DELAY_MS, inHome, isResting, isRunner, WITHOUT_VAULT, type Home } from './home.ts';
 
 /** By then a new browser is past its probation, its ring is calm, and it has been quiet for long enough. */
@@ -54,7 +54,8 @@ async function untilTrue(home: Home, isMet: () => boolean): Promise<number> {
 
 describe('idle tabs (simulated)', () => {
   for (const count of [1, 2, 6]) {
-    it(
+    const declare = count === 2 ? long(it) : it;
+    declare(
       `stay at rest, and send less than 16 kB a minute each (${count} with a vault)`,
       inHome(
         async home => {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { runStorm, runWithEdits, runWithNewcomers, runWithQuietSpells } from './storm.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { long, seedsTo } from '../../support/scale.ts';
 
 describe('transactions with a vault under faults', () => {
   let first: ReturnType<typeof runStorm> | undefined;
@@ -15,13 +15,17 @@ describe('transactions with a vault under faults', () => {
     });
   }
 
+  // The storm in which votes get lost has these newcomers too.
   for (const seed of seedsTo(5)) {
-    it(`are strictly serializable with newcomers who write at once (seed ${seed})`, async () => {
-      const { violations, counts } = await runWithNewcomers(seed);
-      expect(violations).to.eql([]);
-      expect(counts['committed']).to.be.above(10);
-      expect(counts['firstCopies']).to.be.above(0);
-    });
+    long(it)(
+      `are strictly serializable with newcomers who write at once (seed ${seed})`,
+      async () => {
+        const { violations, counts } = await runWithNewcomers(seed);
+        expect(violations).to.eql([]);
+        expect(counts['committed']).to.be.above(10);
+        expect(counts['firstCopies']).to.be.above(0);
+      },
+    );
   }
 
   for (const seed of seedsTo(5)) {

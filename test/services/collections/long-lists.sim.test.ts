@@ -3,6 +3,7 @@ import { codeOf } from '../../../src/kit/errors.ts';
 import { LIMITS } from '../../../src/services/access/gateway/limits.ts';
 import { collection, RowsSource, type Query } from '../../../src/services/collections/index.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';
+import { isLong } from '../../support/scale.ts';
 import { withRings } from '../../support/world.ts';
 import { Club, text } from '../access/club.ts';
 
@@ -95,7 +96,7 @@ describe('a list without a size', function () {
 
   it('is not read again beside constant writers of several runs', () =>
     withRings({ count: 3, config: NO_REPAIR }, async ([a, b, c], sim) => {
-      await collection<Row>(a, 'chat').insertAll(messages(6_000));
+      await collection<Row>(a, 'chat').insertAll(messages(isLong ? 6_000 : 2_500));
       const list = watch(collection<Row>(c, 'chat').where({}));
       await sim.sleep(3_000);
 

@@ -7,7 +7,7 @@ import { collection, type RowGap } from '../../../src/services/collections/index
 import { Layout } from '../../../src/services/collections/ring/layout.ts';
 import { WHOLE, type SortedMap } from '../../../src/services/collections/ring/runs/sorted-map.ts';
 import { KEY_END } from '../../../src/services/collections/model/sort-key.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { isLong, seedsTo } from '../../support/scale.ts';
 import { CONTINUING, untilWhole, World } from '../../support/world.ts';
 
 /*
@@ -22,6 +22,7 @@ type Row = v.InferOutput<typeof ROW>;
 /** Two runs in each map. */
 const IDS = Array.from({ length: 250 }, (_, id) => id);
 const NAMES = Array.from({ length: 8 }, (_, at) => `list-${at}`);
+const LIST_COUNT_MIN = isLong ? NAMES.length : 4;
 
 const rowOf = (id: number): Row => ({ id, rank: (id * 7) % IDS.length });
 const idsOf = (rows: readonly Row[]): number[] => rows.map(({ id }) => id).sort((a, b) => a - b);
@@ -60,13 +61,13 @@ async function foresee(world: World, ring: Tabring, name: string) {
   return { inRuns, left: IDS.filter(id => left.has(id)), losses };
 }
 
-/** Creates collections, at least those of `NAMES`, until each kind of loss will hit one. Their slots depend on the seed. */
+/** Creates at least `LIST_COUNT_MIN` collections, until each kind of loss will hit one. Their slots depend on the seed. */
 async function withEveryLoss(world: World, ring: Tabring) {
   const lists: ReturnType<typeof open>[] = [];
   const foreseen: Awaited<ReturnType<typeof foresee>>[] = [];
   const unseen = new Set(['schema', 'directory', 'run', 'run, but not its index entries']);
 
-  while (lists.length < NAMES.length || unseen.size > 0) {
+  while (lists.length < LIST_COUNT_MIN || unseen.size > 0) {
     assert.ok(lists.length < 40, `no collection loses a ${[...unseen].join(' or ')}`);
     const list = open(ring, `list-${lists.length}`);
     await list.rows.insertAll(IDS.map(rowOf));

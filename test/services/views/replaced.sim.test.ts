@@ -5,6 +5,7 @@ import type { Tabring } from '../../../src/index.ts';
 import { collection, type LiveFunction } from '../../../src/services/collections/index.ts';
 import { publish, type PublishedRows } from '../../../src/services/views/index.ts';
 import { inHome, type Home } from '../../runtime/vault/home.ts';
+import { long } from '../../support/scale.ts';
 import { errorsOf, read, recordPuts, textOf } from './club.ts';
 
 type Player = { id: string; phone?: string; note?: string; agrees?: boolean; home?: object };
@@ -198,8 +199,12 @@ describe('two bundles of one function both keep publishing', () => {
     { id: 'Ann', note: 'early', phone: SECRET, agrees: true },
   ];
 
+  // The cases with a variable and with a field that depends on the row are harder forms of these.
+  const PLAIN = new Set(['whole rows', 'named fields']);
+
   for (const [name, bundles] of Object.entries(BUNDLES)) {
-    it(
+    const declare = PLAIN.has(name) ? long(it) : it;
+    declare(
       name,
       inHome(async home => {
         let secret = '';

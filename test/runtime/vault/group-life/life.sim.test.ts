@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { isLong, seedsTo } from '../../../support/scale.ts';
+import { isLong, long, seedsTo } from '../../../support/scale.ts';
 import { runLife } from './life.ts';
 
 const visitCount = isLong ? 40 : 16;
@@ -27,15 +27,20 @@ describe('the life of a group', function () {
     });
   }
 
+  // ../stamps.sim.test.ts has scripted forks.
   for (const seed of seedsTo(5)) {
-    it(`lists only the rows that both sides of a fork have touched (seed ${seed})`, async () => {
-      const { violations } = await runLife(seed, { visitCount, without, hasOldFolder: true });
-      expect(violations).to.eql([]);
-    });
+    long(it)(
+      `lists only the rows that both sides of a fork have touched (seed ${seed})`,
+      async () => {
+        const { violations } = await runLife(seed, { visitCount, without, hasOldFolder: true });
+        expect(violations).to.eql([]);
+      },
+    );
   }
 
+  // The first life with one more fault. test/api/phones/storm.sim.test.ts locks screens at any moment.
   for (const seed of seedsTo(5)) {
-    it(`commits or rejects each edit while screens are locked (seed ${seed})`, async () => {
+    long(it)(`commits or rejects each edit while screens are locked (seed ${seed})`, async () => {
       const { violations, counts } = await runLife(seed, { visitCount });
       expect(violations).to.eql([]);
       expect(counts['locks']).to.be.above(0);

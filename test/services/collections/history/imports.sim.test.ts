@@ -9,6 +9,7 @@ import {
 import { collection, importFile } from '../../../../src/services/collections/index.ts';
 import { inHome } from '../../../runtime/vault/home.ts';
 import { codeOf } from '../../../support/errors.ts';
+import { long } from '../../../support/scale.ts';
 import { until, withRings } from '../../../support/world.ts';
 import { entriesOf, newest, openClub, storedIdsOf } from './club.ts';
 
@@ -27,11 +28,11 @@ async function commitCountOf(ring: Tabring, id: string): Promise<number> {
 }
 
 describe('an import in the history', () => {
-  for (const [format, textOf] of [
-    ['CSV', csvOf],
-    ['JSON', JSON.stringify],
+  for (const [declare, format, textOf] of [
+    [it, 'CSV', csvOf],
+    [long(it), 'JSON', JSON.stringify],
   ] as const) {
-    it(
+    declare(
       `is one entry, and one transaction takes it back (${format})`,
       inHome(async home => {
         const club = openClub(await home.open(), 'Ann', { inSteps: true });

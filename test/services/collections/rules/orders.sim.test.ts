@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import { hasFailed, runOrders } from '../../../../bench/orders/run.ts';
-import { seedsTo } from '../../../support/scale.ts';
+import { isLong, seedsTo } from '../../../support/scale.ts';
 
 const SHOP = { districtCount: 3, customerCount: 6, productCount: 100 };
-const WORK = { clerkCount: 6, callCount: 8, pauseMs: 500 };
+const WORK = { clerkCount: 6, callCount: isLong ? 8 : 4, pauseMs: 500 };
 
 describe('clerks that share the rows of an order system', () => {
   for (const seed of seedsTo(5)) {

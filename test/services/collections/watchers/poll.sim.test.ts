@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { Tabring } from '../../../../src/index.ts';
 import { collection, live, outbox } from '../../../../src/services/collections/index.ts';
 import type { Simulation } from '../../../../src/simulation/index.ts';
+import { long } from '../../../support/scale.ts';
 import { JOIN, NETWORK, until, World, type WorldOptions } from '../../../support/world.ts';
 
 const PHONE_COUNT = 6;
@@ -145,7 +146,8 @@ describe('a poll', function () {
         expect(builders.size).to.be.at.most(1);
       }));
 
-    it(`finishes that index ${among} if its tab crashes`, () =>
+    const declare = isCrowd ? it : long(it);
+    declare(`finishes that index ${among} if its tab crashes`, () =>
       inPoll({ isCrowd }, async poll => {
         const { sim, world, teacher } = poll;
         const rows = Array.from({ length: 200 }, (_, at) => ({ id: `row ${at}`, choice: at }));
@@ -165,6 +167,7 @@ describe('a poll', function () {
         // A page that only opens the collection now finds the index complete.
         const votes = collection(await world.join(), 'votes', indexed);
         expect(await votes.where({ choice: 199 }).all()).to.deep.equal([rows.at(-1)]);
-      }));
+      }),
+    );
   }
 });

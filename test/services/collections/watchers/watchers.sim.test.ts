@@ -6,7 +6,8 @@ import { runStorm } from './storm.ts';
 describe('a crowd that observes two runs and a join, while owners crash and runs split', function () {
   this.timeout(120_000);
 
-  for (const seed of isLong ? seedsTo(50) : [1, 12]) {
+  // In seed 12 the owner that reports crashes, and a run is split.
+  for (const seed of isLong ? seedsTo(50) : [12]) {
     it(`shows only states that existed, and ends current (seed ${seed})`, async () => {
       const { violations, counts } = await runStorm(seed);
       expect(violations).to.deep.equal([]);

@@ -6,7 +6,8 @@ import { runStorm } from './storm.ts';
 
 /** A few runs; `npm run sim -- queues` makes hundreds, and larger ones. */
 describe('queues on simulated tabs', () => {
-  const seeds = isLong ? seedsTo(20) : [1, 3];
+  // Every third seed adds a backlog.
+  const seeds = isLong ? seedsTo(20) : [3];
   const reports = new Map<number, Promise<StormReport>>();
   const reportOf = (seed: number): Promise<StormReport> =>
     reports.get(seed) ?? reports.set(seed, runStorm(seed)).get(seed)!;
