@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
 import { npmCommand } from '../../scripts/npm.ts';
-import { long } from '../support/scale.ts';
+import { long, sample } from '../support/scale.ts';
 import { builtCommand } from '../support/runner/built.ts';
 import { ROOT } from '../support/runner/files.ts';
+import { UsageError } from './command/cli-options.ts';
+import { main } from './command/cli.ts';
 
 const COMMAND = await builtCommand('test/simulation/command/run.ts');
 
@@ -38,7 +40,7 @@ describe('the simulator’s command', () => {
     assert.equal(report('--nodes', '1', '--keys', '2')['readRight'], 2);
   });
 
-  it('refuses bad options, says what is wrong, and exits with 2', () => {
+  it('refuses bad options, says what is wrong, and exits with 2', t => {
     const cases: [string, RegExp][] = [
       ['--nodes 0', /--nodes must be an integer from 1 to 10000, got "0"/],
       ['--nodes many', /--nodes must be an integer/],
@@ -82,6 +84,15 @@ describe('the simulator’s command', () => {
       ['--nodes 4..8 --duration 1', /--nodes can be a range only together with --seeds/],
     ];
     for (const [args, message] of cases) {
+      const argv = t.mock.property(process, 'argv', [
+        process.execPath,
+        COMMAND,
+        ...args.split(' '),
+      ]);
+      assert.throws(main, { constructor: UsageError, message }, args);
+      argv.mock.restore();
+    }
+    for (const [args, message] of sample(cases)) {
       const { status, stderr, stdout } = simulate(...args.split(' '));
       assert.equal(status, 2, args);
       assert.match(stderr, message);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
-import { long } from '../../support/scale.ts';
+import { long, seedsTo } from '../../support/scale.ts';
 import type { Id } from '../../../src/core/kernel/identifier.ts';
 import { ROOT } from '../../support/runner/files.ts';
 import { read } from '../documentation/pages.ts';
@@ -28,7 +28,7 @@ import { compareClaims } from '../../../bench/two-claimants.ts';
 
 /** Runs the command; its output, and its exit code. */
 function bench(...args: readonly string[]) {
-  const command = ['--import', 'tsx', 'bench/run.ts', ...args];
+  const command = ['--import', './test/support/runner/strip-types.mjs', 'bench/run.ts', ...args];
   return spawnSync(process.execPath, command, { cwd: ROOT, encoding: 'utf8' });
 }
 
@@ -161,7 +161,7 @@ describe('what commits cost', () => {
 describe('instants with two claimants', () => {
   // Goal: the theorem, and that the baseline shows what it does not hold for. Method: a flash crowd
   // on the same schedule in both worlds; both must end as perfect rings, or the count says nothing.
-  for (const seed of [1, 2]) {
+  for (const seed of seedsTo(2)) {
     it(`joins give the relaxed ring none, and Chord some (seed ${seed})`, () => {
       const report = compareClaims({ nodes: 32, seed, scenario: 'founding' });
       assert.equal(report.joins, 31);

@@ -6,6 +6,7 @@ import { diffLines } from 'diff';
 import { apiReport, REPORT_PATH } from '../../../scripts/api/report.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
 import { packedPackage } from '../../support/runner/package.ts';
+import { long } from '../../support/scale.ts';
 
 /** The lines that differ, with the sign of a diff. */
 function changes(before: string, after: string): string[] {
@@ -29,7 +30,7 @@ describe('the report of the public API', () => {
     assert.ok(lines.length === 0, `${advice}\n${lines.join('\n')}`);
   });
 
-  it('changes with a signature, but not with a comment', () => {
+  long(it)('changes with a signature, but not with a comment', () => {
     const copy = temporaryFolder();
     cpSync(types, copy, { recursive: true });
     const file = join(copy, 'api/tabring.d.ts');

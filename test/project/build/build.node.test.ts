@@ -16,6 +16,7 @@ import { COLLECTIONS, REACT, RELEASED, TYPED, VUE } from './consumers.ts';
 import { overBudget, type EntryName, type Size } from '../../../scripts/build/sizes.ts';
 import { buildPackage, DIST } from '../../support/runner/package.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
+import { long } from '../../support/scale.ts';
 
 const BUILD_MS = 5 * 60_000;
 
@@ -283,7 +284,9 @@ describe('the build', () => {
     ['nodenext', 'react-18'],
     ['bundler', null],
   ] as const) {
-    it(`has types for a consumer with ${resolution} and ${react ?? 'Vue, without React'}`, () => {
+    // task-board.node.test.ts compiles an application with a bundler's resolution and the latest React.
+    const test = react === 'react' ? long(it) : it;
+    test(`has types for a consumer with ${resolution} and ${react ?? 'Vue, without React'}`, () => {
       const consumer = makeConsumer(`${resolution}-${react}`, react);
       const module = resolution === 'bundler' ? 'esnext' : resolution;
       const files = [

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { describe, it } from 'node:test';
 import { temporaryFolder } from '../../support/runner/built.ts';
 import { ROOT } from '../../support/runner/files.ts';
-import { long } from '../../support/scale.ts';
+import { isLong, long } from '../../support/scale.ts';
 import { AREAS } from './areas.ts';
 import { readCatchers, saveCatcher, type Catcher } from './catchers.ts';
 import { changedSince } from './changed.ts';
@@ -17,23 +17,38 @@ const MUTANTS = AREAS.flatMap(({ mutants }) => mutants);
 const FIXTURES = 'test/project/mutation/fixtures';
 const [PASSING, FAILING] = [`${FIXTURES}/passing.ts`, `${FIXTURES}/failing.ts`];
 
-type Fixture = { readonly replacement?: string; readonly stored?: Catcher; readonly test?: string };
+type Fixture = { readonly stored?: Catcher; readonly test?: string };
 
-/** Tries one mutant, which replaces `source` in the fixture. Resolves to its catcher, or to why it has none. */
-async function tryOut(source: string, { replacement, stored, test = PASSING }: Fixture = {}) {
-  const file = `${FIXTURES}/subject.ts`;
-  const mutant = { name: 'x', file, source, replacement: replacement ?? `${source}0`, why: '' };
-  const area: Area = { name: 'fixture', tests: [test], mutants: [mutant] };
-  const catchers = new Map(stored && [['x', stored]]);
-  const [trial] = await runMutants([area], { jobs: 1, catchers });
-  if (trial?.type !== 'caught') return `${trial?.type}: ${trial?.message}`;
-  return { ...trial.catcher, didSearch: trial.didSearch };
+/** A mutant that replaces `source` in the fixture. */
+function mutantOf(name: string, source: string, replacement = `${source}0`): Mutant {
+  return { name, file: `${FIXTURES}/subject.ts`, source, replacement, why: '' };
+}
+
+/** Tries the mutants in one copy of the tree. Resolves to the catcher of each, or to why it has none. */
+async function tryAll(mutants: readonly Mutant[], { stored, test = PASSING }: Fixture = {}) {
+  const area: Area = { name: 'fixture', tests: [test], mutants };
+  const catchers = new Map(stored && mutants.map(({ name }) => [name, stored] as const));
+  const trials = await runMutants([area], { jobs: 1, catchers });
+  return trials.map(trial => {
+    if (trial.type !== 'caught') return `${trial.type}: ${trial.message}`;
+    return { ...trial.catcher, didSearch: trial.didSearch };
+  });
+}
+
+async function tryOut(source: string, fixture?: Fixture) {
+  const [outcome] = await tryAll([mutantOf('x', source)], fixture);
+  return outcome;
 }
 
 const titled = (title: string): Catcher => ({ file: PASSING, title: `the subject > ${title}` });
 
 function command(...args: string[]) {
-  const run = ['--import', 'tsx', 'test/project/mutation/run.ts', ...args];
+  const run = [
+    '--import',
+    './test/support/runner/strip-types.mjs',
+    'test/project/mutation/run.ts',
+    ...args,
+  ];
   return spawnSync(process.execPath, run, { cwd: ROOT, encoding: 'utf8', timeout: 120_000 });
 }
 
@@ -104,17 +119,16 @@ describe('the check by mutants', () => {
   });
 
   it('tells what survives, what has no end, and what cannot be tried', async () => {
-    assert.equal(await tryOut('UNTESTED = 4'), 'survived: 3 tests passed');
-    const replacement = 'UNTESTED = await new Promise(() => {})';
-    assert.deepEqual(await tryOut('UNTESTED = 4', { replacement }), {
-      file: PASSING,
-      title: null,
-      didSearch: true,
-    });
-    assert.equal(
-      await tryOut('no such text'),
+    const outcomes = await tryAll([
+      mutantOf('untested', 'UNTESTED = 4'),
+      mutantOf('endless', 'UNTESTED = 4', 'UNTESTED = await new Promise(() => {})'),
+      mutantOf('x', 'no such text'),
+    ]);
+    assert.deepEqual(outcomes, [
+      'survived: 3 tests passed',
+      { file: PASSING, title: null, didSearch: true },
       `void: x: its source is 0 times in ${FIXTURES}/subject.ts, not once`,
-    );
+    ]);
   });
 
   it('saves and removes one catcher, and keeps the others', () => {
@@ -163,14 +177,15 @@ describe('the check by mutants', () => {
   });
 
   it('catches defects by tests of Mocha and of node:test, says by which, and leaves the sources alone', () => {
-    const chosen = ['promise-not-kept', 'promises-lower-ballots', 'torn-tail-stays'];
+    const ofMocha = isLong ? ['promise-not-kept', 'promises-lower-ballots'] : ['promise-not-kept'];
+    const chosen = [...ofMocha, 'torn-tail-stays'];
     const files = MUTANTS.filter(({ name }) => chosen.includes(name)).map(({ file }) => file);
     const read = () => files.map(file => readFileSync(resolve(ROOT, file), 'utf8'));
     const before = read();
     const { status, stdout, stderr } = command(...chosen.flatMap(name => ['--only', name]));
     assert.equal(status, 0, stdout + stderr);
     for (const name of chosen) assert.match(stdout, new RegExp(`caught +${name} .*\\w`));
-    assert.match(stdout, /3 of 3 caught/);
+    assert.match(stdout, new RegExp(`${chosen.length} of ${chosen.length} caught`));
     assert.deepEqual(read(), before);
   });
 

@@ -1,6 +1,7 @@
 import { describe, it } from 'node:test';
 import { expect } from 'chai';
 import type { PeerStore } from '../../../src/runtime/store/peer-store.ts';
+import { long } from '../../support/scale.ts';
 import { withLab } from '../../system/tabs/harness.ts';
 import type {} from '../../system/tabs/pages/stores.ts';
 import type { Tab } from '../../../scripts/lab/tab.ts';
@@ -157,7 +158,8 @@ describe('stores on a real disk', () => {
       expect(await claim(three)).to.deep.equal({ peer, isNew: false, incarnation: 2, keys: ['a'] });
     }));
 
-  it('outlive a browser that is killed the moment a strict write is confirmed', () =>
+  // The browser that is killed at work keeps its confirmed writes too.
+  long(it)('outlive a browser that is killed the moment a strict write is confirmed', () =>
     withLab({}, async lab => {
       const browser = await lab.launch({ profile: true });
       const tab = await browser.openTab(PAGE);
@@ -167,7 +169,8 @@ describe('stores on a real disk', () => {
       const again = await lab.launch({ profile: browser.profile! });
       const found = await claim(await again.openTab(PAGE));
       expect(found).to.deep.equal({ peer, isNew: false, incarnation: 2, keys: ['a', 'b', 'c'] });
-    }));
+    }),
+  );
 
   it('lose nothing when the browser is killed in the middle of a compaction', () =>
     withLab({}, async lab => {
@@ -204,7 +207,8 @@ describe('stores on a real disk', () => {
     }));
 
   for (const whom of ['tab', 'browser'] as const) {
-    it(`hold whole writes only, and all that were confirmed, of a ${whom} killed at work`, () =>
+    const test = whom === 'tab' ? long(it) : it;
+    test(`hold whole writes only, and all that were confirmed, of a ${whom} killed at work`, () =>
       withLab({}, async lab => {
         const browser = await lab.launch({ profile: true });
         const tab = await browser.openTab(PAGE);

@@ -80,7 +80,8 @@ describe('a task board with React, StrictMode and Vite', () => {
     return new BoardTab(tab.page);
   }
 
-  it('is the same in two browsers while cards are written, moved and deleted', () =>
+  // task-board.node.test.ts shares a board between two browsers, with the same tools.
+  long(it)('is the same in two browsers while cards are written, moved and deleted', () =>
     withLab({}, async lab => {
       const browsers = [await lab.launch({ profile: true }), await lab.launch({ profile: true })];
       const opened = await Promise.all(browsers.map(each => open(each, 'two')));
@@ -103,7 +104,8 @@ describe('a task board with React, StrictMode and Vite', () => {
         await tab.untilShown({ ...written, Doing: [] });
         await tab.untilSaved();
       }
-    }));
+    }),
+  );
 
   long(it)(
     'has its cards after tabs are loaded again, duplicated and closed, the last one too',

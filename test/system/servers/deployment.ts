@@ -13,6 +13,7 @@ import { builtSignaling, temporaryFolder } from '../../support/runner/built.ts';
 import { withLab, type Lab, type Tab, type TabBrowser } from '../tabs/harness.ts';
 import { blockOf, folderFor, replaced } from './documented.ts';
 import { needs } from './loopback.ts';
+import { FOR_SELF_SIGNED, trustingContext } from './self-signed.ts';
 
 const GUIDE = 'docs/operate/deployment.md';
 export const DATABASE = 'postgres://tabring:PASSWORD@db.example.org/tabring';
@@ -78,11 +79,13 @@ export class Deployment {
     });
   }
 
-  /** Opens an address in a context of its own, which shares nothing with other tabs. */
-  async device(url: string): Promise<Tab> {
-    this.#browser ??= this.#lab.launch({ args: ['--ignore-certificate-errors'] });
+  /** Opens an address in a context of its own, which shares nothing with other tabs. The script runs before each page. */
+  async device(url: string, script?: string | (() => void)): Promise<Tab> {
+    this.#browser ??= this.#lab.launch(FOR_SELF_SIGNED);
     const browser = await this.#browser;
-    return browser.openTab(url, await browser.newContext());
+    const context = await trustingContext(browser);
+    if (script !== undefined) await context.addInitScript(script);
+    return browser.openTab(url, context);
   }
 
   /** Runs the guide's command that has this part. */

@@ -72,8 +72,11 @@ async function assertFair(deployment: Deployment, vaults: string): Promise<void>
   }
 }
 
+// vault-conformance.ts checks the shares of both storages, and runtime/vault/full.sim.test.ts that a full vault shrinks.
 describe('beside a stranger at every limit, a small group works and a large one shrinks', () => {
-  it('in a folder', () => Deployment.run(deployment => assertFair(deployment, temporaryFolder())));
+  long(it)('in a folder', () =>
+    Deployment.run(deployment => assertFair(deployment, temporaryFolder())),
+  );
 
   long(it)('in a database', { skip: postgresSkipReason }, () =>
     Deployment.run(async deployment => assertFair(deployment, (await deployment.postgres()).url)),

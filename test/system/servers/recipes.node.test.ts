@@ -13,11 +13,8 @@ import { needs } from './loopback.ts';
 /* Goal: the recipes of docs/operate/deployment.md work as written. Method: run their blocks on loopback, with real browsers. */
 
 /** All links of this tab are tunnels, so they pass the proxy too. */
-async function withoutWebRtc(deployment: Deployment, url: string): Promise<Tab> {
-  const tab = await deployment.device(url);
-  await tab.page.addInitScript(DELETE_WEBRTC);
-  await tab.page.reload();
-  return tab;
+function withoutWebRtc(deployment: Deployment, url: string): Promise<Tab> {
+  return deployment.device(url, DELETE_WEBRTC);
 }
 
 async function assertServesFiles(tab: Tab): Promise<void> {

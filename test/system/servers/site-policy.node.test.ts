@@ -17,14 +17,11 @@ function documentedFlags(): string[] {
 }
 
 /** A new device that notes which directives its page violates, from the page's start on. */
-async function watchedDevice(deployment: Deployment, site: string): Promise<Tab> {
-  const tab = await deployment.device(site);
-  await tab.page.addInitScript(() => {
+function watchedDevice(deployment: Deployment, site: string): Promise<Tab> {
+  return deployment.device(site, () => {
     Object.assign(window, { violated: [] });
     addEventListener('securitypolicyviolation', event => violated.push(event.effectiveDirective));
   });
-  await tab.page.reload();
-  return tab;
 }
 
 describe("under the guide's policy for --site", () => {

@@ -5,7 +5,9 @@ import { readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { helloOf, recordOf, VaultClient } from '../../../scripts/lab/vault-client.ts';
+import { parseCommand, UsageError } from '../../../signaling/command-line.ts';
 import { builtSignaling, temporaryFolder } from '../../support/runner/built.ts';
+import { sample } from '../../support/scale.ts';
 import { Page, request, until, withServer } from './clients.ts';
 
 const COMMAND = await builtSignaling();
@@ -253,6 +255,9 @@ describe('npm run signaling', () => {
       [['--grace-ms', '-1'], /--grace-ms/],
     ];
     for (const [args, message] of wrong) {
+      assert.throws(() => parseCommand(args), { constructor: UsageError, message }, args.join(' '));
+    }
+    for (const [args, message] of sample(wrong)) {
       const { code, err } = await run(args);
       assert.equal(code, 2, args.join(' '));
       assert.match(err, message);

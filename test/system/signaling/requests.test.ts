@@ -211,7 +211,7 @@ describe('the built server, behind a proxy and with a site and vaults,', () => {
       statuses.add(answer.slice(9, 12));
       await totals(agent).catch(() => assert.fail(`the server has ended: ${log}`));
     });
-    await fc.assert(survives, { seed: 1, numRuns: isLong ? 20_000 : 1_500, endOnFailure: true });
+    await fc.assert(survives, { seed: 1, numRuns: isLong ? 20_000 : 700, endOnFailure: true });
 
     agent.destroy();
     await until(

@@ -41,14 +41,16 @@ describe('ServerBootstrap', () => {
       assert.equal((await introductions[0]).role, 'founder');
     }));
 
-  it('replaces a founder that is killed while it founds', () =>
+  // rendezvous.test.ts replaces a founder whose websocket is gone.
+  long(it)('replaces a founder that is killed while it founds', () =>
     withScene({ isServerOnly: true, rendezvous: { graceMs: 500 } }, async (scene, options) => {
       const [a, b] = await scene.openAll(2, options);
       assert.equal((await a!.introduce(true)).role, 'founder');
       const second = b!.introduce();
       await a!.tab.kill();
       assert.equal((await second).role, 'founder');
-    }));
+    }),
+  );
 
   it('stays founder for as long as founding takes, and over a restart of the server', () => {
     // Longer than a busy machine keeps a tab waiting: a founder that is late for that is replaced.
@@ -180,7 +182,8 @@ describe('ServerBootstrap', () => {
       assert.equal((await b!.join()).role, 'joiner');
     }));
 
-  it('hands out the ICE servers that the server has', () => {
+  // combined-bootstrap.test.ts gets them from a server that has come back.
+  long(it)('hands out the ICE servers that the server has', () => {
     const iceServers = [{ urls: ['stun:127.0.0.1:9'] }];
     return withScene({ isServerOnly: true, iceServers }, async (scene, options) => {
       const tab = await scene.open(options);

@@ -114,15 +114,16 @@ function firstOf(given: readonly Uint8Array[], stored: Uint8Array | null): Uint8
 }
 
 /** What `StoredLog` promises, also if the server restarts before each step. */
-export function describeStoredLog(name: string, setUp: Setup): void {
-  describeSteps(name, setUp);
-  describeSteps(`${name}, with a restart before each step`, async t => {
+export function describeStoredLog(name: string, setUp: Setup, describeRestarts = describe): void {
+  const withRestarts: Setup = async t => {
     const start = await setUp(t);
     return () => restarting(start);
-  });
+  };
+  describeSteps(name, setUp, describe);
+  describeSteps(`${name}, with a restart before each step`, withRestarts, describeRestarts);
 }
 
-function describeSteps(name: string, setUp: Setup): void {
+function describeSteps(name: string, setUp: Setup, suite: typeof describe): void {
   type Vault = { log: StoredLog; reopen: (format?: number) => Promise<StoredLog> };
   const test = (
     title: string,
@@ -138,7 +139,7 @@ function describeSteps(name: string, setUp: Setup): void {
       await body({ log: await reopen(2), reopen }, start);
     });
 
-  describe(`a vault in ${name}`, () => {
+  suite(`a vault in ${name}`, () => {
     test('is empty at first', async ({ log }) => {
       assert.deepEqual([log.exists, log.format, log.noRoom, log.last], [false, 1, null, 0]);
       assert.deepEqual(await contentsOf(log), { first: 1, records: [], blobs: {} });

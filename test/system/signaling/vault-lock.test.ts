@@ -14,7 +14,8 @@ import { A, B, NEXT, RECORDS } from './vault-conformance.ts';
 
 /** The server runs from its sources, because a mutant's copy of the project cannot build it. */
 const HOOK = new URL('vault-steps-hook.mjs', import.meta.url).href;
-const command = ['--import', HOOK, '--import', 'tsx', join(ROOT, 'signaling/cli.ts')];
+const LOADER = new URL('../../support/runner/strip-types.mjs', import.meta.url).href;
+const command = ['--import', HOOK, '--import', LOADER, join(ROOT, 'signaling/cli.ts')];
 const LATE = recordOf('late');
 
 /** What the runners of several vaults have asked for when their server is paused. */

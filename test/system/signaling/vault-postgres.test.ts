@@ -18,6 +18,7 @@ import { Database } from '../../../signaling/vaults/postgres/database.ts';
 import { Vaults } from '../../../signaling/vaults/vaults.ts';
 import { BLOB_BYTES_MAX } from '../../../src/runtime/vault/frames.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
+import { long } from '../../support/scale.ts';
 import { restoreFolder } from '../releases/stored.ts';
 import { changeToken, describeAccess, NEW, OLD, runnerAt, serverAt } from './vault-access.ts';
 import {
@@ -61,7 +62,8 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
   before(async () => void (postgres = await Postgres.start()));
   after(() => postgres.stop());
 
-  describeStoredLog('PostgreSQL', setupOf(emptyDatabase));
+  // The plain steps also reopen the log, and `describeAccess` restarts the server before each request of a visitor.
+  describeStoredLog('PostgreSQL', setupOf(emptyDatabase), long(describe));
   describeStorage('PostgreSQL', emptyDatabase);
   describeAccess('PostgreSQL', emptyDatabase);
   describeOperator('PostgreSQL', emptyDatabase);

@@ -11,7 +11,9 @@ import { Deferred } from '../../../../src/runtime/wait.ts';
 import { SignalingProcess } from '../../../../src/testing/signaling-process.ts';
 import { blocksOf, read } from '../../../project/documentation/pages.ts';
 import { DIST } from '../../../support/runner/package.ts';
+import { isLong, long } from '../../../support/scale.ts';
 import { blockOf, replaced } from '../../servers/documented.ts';
+import { FOR_SELF_SIGNED, trustingContext } from '../../servers/self-signed.ts';
 import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../../tabs/harness.ts';
 import { createProject } from '../install-package.ts';
 import { startVite } from '../served-project.ts';
@@ -135,7 +137,7 @@ describe('the tutorial', () => {
   let browser: TabBrowser;
   before(async () => {
     lab = await Lab.start({ folder: DIST, ...NO_GRACE });
-    browser = await lab.launch({ args: ['--ignore-certificate-errors'] });
+    browser = await lab.launch(FOR_SELF_SIGNED);
   });
   after(() => lab.close());
 
@@ -145,7 +147,7 @@ describe('the tutorial', () => {
   }
 
   const openElsewhere = async (url: string): Promise<Tab> =>
-    browser.openTab(url, await browser.newContext());
+    browser.openTab(url, await trustingContext(browser));
 
   it('shares a list between tabs, between browsers, and over https', async () => {
     write('index.html', html);
@@ -160,7 +162,9 @@ describe('the tutorial', () => {
       await Promise.all([first.close(), second.close()]);
     });
 
-    for (const [index, config] of [proxy, https].entries()) {
+    // The test of invitations also joins browsers over https.
+    const configs = isLong ? [proxy, https] : [proxy];
+    for (const [index, config] of configs.entries()) {
       // Each round has new browsers, which would wait for the data of the round before.
       const element = replaced(withSignaling, /network="/g, `network="${index}-`);
       write('index.html', replaced(html, /<tab-ring.*/g, element));
@@ -186,7 +190,8 @@ describe('the tutorial', () => {
     }
   });
 
-  it('carries a list to a second browser through a link and a vault', async t => {
+  // The next test opens the same page through a link and a vault.
+  long(it)('carries a list to a second browser through a link and a vault', async t => {
     const server = await startServer('--vaults');
     t.after(() => server.stop());
     write('vite.config.mjs', proxy, server.url);
