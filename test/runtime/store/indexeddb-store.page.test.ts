@@ -11,6 +11,7 @@ import { asMap, put, remove, runStoreConformance } from '../../support/conforman
 import { errorOf, expectCode, tabringCodeOf } from '../../support/errors.ts';
 import { Stubs } from '../../support/stubs.ts';
 import { databaseNames } from '../pages.ts';
+import { hurryDeadlines } from './hurried-deadlines.ts';
 import {
   damageRaw,
   damageRecord,
@@ -532,7 +533,7 @@ describe('IndexedDbStore', () => {
       await (await storeWith('a')).close();
       const blocker = await openRaw(name); // Will not let go for the deletion before ours.
       const deleted = deleteDatabase(name);
-      stubs.hurryTimers();
+      hurryDeadlines(stubs);
       const store = next();
       await expectCode(store.open(), 'store-failed');
       stubs.restore();
@@ -544,7 +545,7 @@ describe('IndexedDbStore', () => {
     it('rejects a `destroy` that another connection holds up with `store-failed`', async () => {
       const store = await storeWith('a');
       const blocker = await openRaw(name);
-      stubs.hurryTimers();
+      hurryDeadlines(stubs);
       await expectCode(store.destroy(), 'store-failed');
       blocker.close();
     });
@@ -613,9 +614,10 @@ describe('IndexedDbStore', () => {
         if (isHeld) transaction.objectStore('self').get('self').onsuccess = hold;
       };
       hold();
-      stubs.hurryTimers();
+      hurryDeadlines(stubs);
       const write = store.write([put('items', 'b', 1)], 'strict');
       await expectCode(write, 'store-failed');
+      stubs.restore();
       isHeld = false;
       other.close();
       await store.close();

@@ -15,6 +15,7 @@ import type * as claimsModule from '../../../src/runtime/store/store-claims.ts';
 import { databaseNames, deleteStores, importIn, lockedCount } from '../pages.ts';
 import { expectCode } from '../../support/errors.ts';
 import { Stubs } from '../../support/stubs.ts';
+import { hurryDeadlines } from './hurried-deadlines.ts';
 import { openRaw } from './raw-database.ts';
 
 type ClaimsModule = typeof claimsModule;
@@ -289,7 +290,7 @@ describe('claims of stores', () => {
 
   it('rejects with `store-failed` when the stores cannot be listed in time', async () => {
     stubs.replace(IDBFactory.prototype, 'databases', () => new Promise(() => {}));
-    stubs.hurryTimers();
+    hurryDeadlines(stubs);
     await expectCode(claimStore({ network }), 'store-failed');
     await expectCode(claimOrphans({ network }), 'store-failed');
   });
