@@ -3,6 +3,7 @@ import { Page } from '../../demo/simulation/page.ts';
 import { World } from '../../demo/simulation/world.ts';
 import { RingLog, RingTransaction, RingView } from '../../src/elements/index.ts';
 import type { RingOverviewElement } from '../../src/elements/simulation.ts';
+import { isLong, long } from '../support/scale.ts';
 import { all, one, Playground, press, textOf, until } from './helpers.ts';
 
 const PEER_COUNT = 20;
@@ -115,7 +116,7 @@ describe('the page of the simulation, with time in our hands', () => {
     expect(lines.join('\n')).to.match(/one ring again, .* after the merge began/);
   });
 
-  it('becomes three rings when it is cut into three, and one again', () => {
+  long(it)('becomes three rings when it is cut into three, and one again', () => {
     // This test is about the rings, and calls without a majority would triple its cost. The one above has them.
     page.world.crowd.start = () => {};
     button('cut-3').click();
@@ -264,7 +265,7 @@ describe('the page of the simulation, with time in our hands', () => {
 describe('the world of the simulation', () => {
   it('repeats itself, event for event, with what is done to it', () => {
     const run = (): string => {
-      const world = new World({ seed: 7, peerCount: 30 });
+      const world = new World({ seed: 7, peerCount: isLong ? 30 : 10 });
       world.run(3_000);
       world.cut(2);
       world.run(5_000);

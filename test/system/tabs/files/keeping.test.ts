@@ -36,7 +36,8 @@ async function deleteProfile({ browser }: Person): Promise<void> {
 }
 
 // The tests follow one file through its life, so each builds on the one before.
-describe('a file in browsers with profiles on disk', () => {
+// `test/services/files` simulates all of it, and `drive-layers.test.ts` has a keeper with a profile on disk.
+long(describe)('a file in browsers with profiles on disk', () => {
   let lab: Lab;
   let reader: Person;
   let survivor: Person;
@@ -126,7 +127,7 @@ describe('a file in browsers with profiles on disk', () => {
     await tab.close();
   });
 
-  long(it)('is healed when a bit flips on a keeper', async () => {
+  it('is healed when a bit flips on a keeper', async () => {
     const path = storedFile(survivor);
     const good = readFileSync(path);
     const descriptor = openSync(path, 'r+');
@@ -137,7 +138,7 @@ describe('a file in browsers with profiles on disk', () => {
     await untilPresentKeepers(3);
   });
 
-  long(it)('is not harmed by a full disk, which gives no-space', async () => {
+  it('is not harmed by a full disk, which gives no-space', async () => {
     const { tab, browser } = newcomer;
     const session = await browser.context.newCDPSession(tab.page);
     await session.send('Storage.overrideQuotaForOrigin', {
@@ -156,7 +157,7 @@ describe('a file in browsers with profiles on disk', () => {
     await untilPresentKeepers(3);
   });
 
-  long(it)('is away, with the name of the disk, when its only keeper is absent', async t => {
+  it('is away, with the name of the disk, when its only keeper is absent', async t => {
     const [lonely, disk] = await survivor.tab.evaluate(async () => {
       const added = await keeping.files.add(keeping.sample(50_000), { copies: 1 });
       return [added.id, keeping.files.diskId] as const;

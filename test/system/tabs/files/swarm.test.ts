@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import {
-  addTo,
-  hasContent,
-  killHalfWay,
-  MIB,
-  openSwarm,
-  untilSettled,
-  withPages,
-} from '../../../../bench/files/tabs.ts';
-import { withLab, type Lab } from '../harness.ts';
+import { addTo, hasContent, killHalfWay, MIB, untilSettled } from '../../../../bench/files/tabs.ts';
+import { withLab, type Lab, type Tab, type TabBrowser } from '../harness.ts';
+
+async function openSwarm(lab: Lab, browser: TabBrowser): Promise<Tab> {
+  const query = new URLSearchParams({ signaling: lab.signaling.url });
+  const tab = await browser.openTab(`/test/system/tabs/files/swarm.html?${query}`);
+  await tab.waitFor(() => 'swarm' in window, { timeoutMs: 60_000 });
+  return tab;
+}
 
 async function transfer(lab: Lab): Promise<void> {
   const [first, second] = [await lab.launch(), await lab.launch({ profile: true })];
@@ -32,5 +31,5 @@ async function transfer(lab: Lab): Promise<void> {
 
 describe('files between two browsers', () => {
   it('arrive whole, also when they are empty or the reader is killed half way', () =>
-    withPages([], folder => withLab({ folder, signaling: true }, transfer)));
+    withLab({ signaling: true }, transfer));
 });

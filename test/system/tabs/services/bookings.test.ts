@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
+import type { BrowserContext } from 'playwright-core';
 import type { Collection } from '../../../../src/services/collections/index.ts';
 import { isLong } from '../../../support/scale.ts';
 import { Lab, WEBRTC_ONLY, type Tab, type TabBrowser } from '../harness.ts';
@@ -76,8 +77,12 @@ describe('bookings in real tabs', () => {
   let lab: Lab;
   let browser: TabBrowser;
 
-  async function open(owner: TabBrowser, path: string, options: Parameters<typeof openClub>[0]) {
-    const tab = await owner.openTab(path);
+  async function open(
+    owner: TabBrowser,
+    context: BrowserContext,
+    options: Parameters<typeof openClub>[0],
+  ) {
+    const tab = await owner.openTab(PAGE, context);
     await tab.waitFor(() => 'collections' in window);
     await tab.evaluate(openClub, options);
     return tab;
@@ -91,9 +96,11 @@ describe('bookings in real tabs', () => {
 
   it('confirm exactly one of two overlapping ones, in two browsers 100 ms apart', async () => {
     const tabs: Tab[] = [];
-    for (const owner of [browser, await lab.launch()]) {
-      await owner.context.addInitScript(SLOW_LINE);
-      tabs.push(await open(owner, PAGE, { network: 'club', signaling: lab.signaling.url }));
+    // Contexts share nothing, so they meet over WebRTC as two browsers do.
+    for (const owner of [browser, isLong ? await lab.launch() : browser]) {
+      const context = await owner.newContext();
+      await context.addInitScript(SLOW_LINE);
+      tabs.push(await open(owner, context, { network: 'club', signaling: lab.signaling.url }));
     }
     await untilPerfect(tabs);
     const [ann, bob] = tabs as [Tab, Tab];

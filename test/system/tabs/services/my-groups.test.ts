@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
-import { describe, it } from 'node:test';
+import { after, afterEach, before, describe, it } from 'node:test';
 import type { Page } from 'playwright-core';
 import { temporaryFolder } from '../../../support/runner/built.ts';
+import { long } from '../../../support/scale.ts';
 import { assertAccessible } from '../accessible.ts';
-import { NO_GRACE, withBrowser, type Lab, type TabBrowser } from '../harness.ts';
+import { Lab, NO_GRACE, type TabBrowser } from '../harness.ts';
 
 /* Goal: a person's groups reach their other device, and outlast its storage. Each context is a device. */
 
@@ -63,153 +64,158 @@ async function pairingLinkOf(page: Page): Promise<string> {
 }
 
 describe("a person's groups", () => {
-  it('reach a paired phone, follow a changed link, and come back by a passkey', () =>
-    withBrowser(NO_GRACE, async (browser, lab) => {
-      const phone = await newDevice(browser, startPageOf(lab));
-      const clearPhone = await addAuthenticator(phone);
-      await assertAccessible(phone, 'empty');
-      await press(phone, 'Create a passkey');
-      await sees(phone, 'The passkey is ready.');
-      const link = await pairingLinkOf(phone);
+  let lab: Lab;
+  let browser: TabBrowser;
 
-      // The laptop has two groups, and pairs by the keyboard.
-      const laptop = await newDevice(browser, startPageOf(lab));
-      await laptop.evaluate(`create('Lisbon').then(() => create('${PORTO}'))`);
-      await laptop.evaluate(`links.setName('Ann')`);
-      await laptop.goto(link);
-      await sees(laptop, 'That includes the 2 groups that you have now.');
-      await assertAccessible(laptop, 'asking');
-      await laptop.keyboard.press('Tab');
-      await laptop.keyboard.press('Enter');
-      await sees(laptop, 'This device is paired.');
+  before(async () => {
+    lab = await Lab.start(NO_GRACE);
+    browser = await lab.launch();
+  });
+  afterEach(() => Promise.all(browser.tabs.map(tab => tab.close())));
+  after(() => lab.close());
 
-      await phone.reload();
-      for (const text of ['React: 2', 'Vue: 2', 'Lisbon']) await sees(phone, text);
-      assert.equal(await phone.evaluate(`visit('Lisbon')`), 'Lisbon');
-      await phone.evaluate('ring.close()');
+  it('reach a paired phone, follow a changed link, and come back by a passkey', async () => {
+    const phone = await newDevice(browser, startPageOf(lab));
+    const clearPhone = await addAuthenticator(phone);
+    await assertAccessible(phone, 'empty');
+    await press(phone, 'Create a passkey');
+    await sees(phone, 'The passkey is ready.');
+    const link = await pairingLinkOf(phone);
 
-      const secret = await laptop.evaluate<string>(
-        `visit('Lisbon').then(() => links.change(ring))`,
-      );
-      await laptop.evaluate('ring.close().then(() => links.sync())');
-      const person = await laptop.evaluate('[links.state.id, links.state.name]');
+    // The laptop has two groups, and pairs by the keyboard.
+    const laptop = await newDevice(browser, startPageOf(lab));
+    await laptop.evaluate(`create('Lisbon').then(() => create('${PORTO}'))`);
+    await laptop.evaluate(`links.setName('Ann')`);
+    await laptop.goto(link);
+    await sees(laptop, 'That includes the 2 groups that you have now.');
+    await assertAccessible(laptop, 'asking');
+    await laptop.keyboard.press('Tab');
+    await laptop.keyboard.press('Enter');
+    await sees(laptop, 'This device is paired.');
 
-      await clearPhone();
-      await sees(phone, 'No groups on this device yet.');
-      await press(phone, 'Use my passkey');
-      await sees(phone, 'This device is paired.');
-      assert.deepEqual(await titlesOf(phone), [PORTO, 'Lisbon']);
-      assert.deepEqual(await phone.evaluate('[links.state.id, links.state.name]'), person);
-      const href = await phone.getByRole('link', { name: 'Lisbon' }).getAttribute('href');
-      assert.equal(new URL(href!).hash, `#${secret}`);
-      assert.equal(await phone.evaluate(`visit('Lisbon')`), 'Lisbon');
-      await phone.evaluate('ring.close()');
+    await phone.reload();
+    for (const text of ['React: 2', 'Vue: 2', 'Lisbon']) await sees(phone, text);
+    assert.equal(await phone.evaluate(`visit('Lisbon')`), 'Lisbon');
+    await phone.evaluate('ring.close()');
 
-      // Leaving on the laptop erases the phone's data, and unpairing ends the passkey.
-      const id = await phone.evaluate<string>('ring.storagePrefix');
-      const hasData = `indexedDB.databases().then(all => all.some(({ name }) => name.startsWith('${id}')))`;
-      assert.equal(await phone.evaluate(hasData), true);
-      await laptop.evaluate(`links.leave('${id}').then(() => links.sync())`);
-      await phone.evaluate('links.sync()');
-      assert.deepEqual([await titlesOf(phone), await phone.evaluate(hasData)], [[PORTO], false]);
+    const secret = await laptop.evaluate<string>(`visit('Lisbon').then(() => links.change(ring))`);
+    await laptop.evaluate('ring.close().then(() => links.sync())');
+    const person = await laptop.evaluate('[links.state.id, links.state.name]');
 
-      await laptop.evaluate('links.unpair()');
-      await phone.evaluate('links.sync()');
-      await sees(phone, 'This device is no longer paired.');
-      await press(phone, 'Use my passkey');
-      await sees(phone, 'This pairing link or passkey no longer works.');
-    }));
+    await clearPhone();
+    await sees(phone, 'No groups on this device yet.');
+    await press(phone, 'Use my passkey');
+    await sees(phone, 'This device is paired.');
+    assert.deepEqual(await titlesOf(phone), [PORTO, 'Lisbon']);
+    assert.deepEqual(await phone.evaluate('[links.state.id, links.state.name]'), person);
+    const href = await phone.getByRole('link', { name: 'Lisbon' }).getAttribute('href');
+    assert.equal(new URL(href!).hash, `#${secret}`);
+    assert.equal(await phone.evaluate(`visit('Lisbon')`), 'Lisbon');
+    await phone.evaluate('ring.close()');
 
-  it('end a former code and its passkey when a paired device opens another link', () =>
-    withBrowser(NO_GRACE, async (browser, lab) => {
-      const phone = await newDevice(browser, startPageOf(lab));
-      const clearPhone = await addAuthenticator(phone);
-      await press(phone, 'Create a passkey');
-      await sees(phone, 'The passkey is ready.');
+    // Leaving on the laptop erases the phone's data, and unpairing ends the passkey.
+    const id = await phone.evaluate<string>('ring.storagePrefix');
+    const hasData = `indexedDB.databases().then(all => all.some(({ name }) => name.startsWith('${id}')))`;
+    assert.equal(await phone.evaluate(hasData), true);
+    await laptop.evaluate(`links.leave('${id}').then(() => links.sync())`);
+    await phone.evaluate('links.sync()');
+    assert.deepEqual([await titlesOf(phone), await phone.evaluate(hasData)], [[PORTO], false]);
 
-      const tablet = await newDevice(browser, await pairingLinkOf(phone));
-      assert.doesNotMatch(await tablet.getByRole('alertdialog').innerText(), /pair again/);
-      await press(tablet, 'Pair this device');
-      await sees(tablet, 'This device is paired.');
+    await laptop.evaluate('links.unpair()');
+    await phone.evaluate('links.sync()');
+    await sees(phone, 'This device is no longer paired.');
+    await press(phone, 'Use my passkey');
+    await sees(phone, 'This pairing link or passkey no longer works.');
+  });
 
-      const laptop = await newDevice(browser, startPageOf(lab));
-      await phone.goto(await pairingLinkOf(laptop));
-      await sees(phone, 'must pair again. Your passkey will stop working too.');
-      await press(phone, 'Pair this device');
-      await sees(phone, 'This device is paired.');
-      await phone.evaluate('links.sync()');
+  it('end a former code and its passkey when a paired device opens another link', async () => {
+    const phone = await newDevice(browser, startPageOf(lab));
+    const clearPhone = await addAuthenticator(phone);
+    await press(phone, 'Create a passkey');
+    await sees(phone, 'The passkey is ready.');
 
-      await tablet.evaluate('links.sync()');
-      await sees(tablet, 'This device is no longer paired.');
-      assert.equal(await tablet.getByText('This device is paired.').count(), 0);
-      await assertAccessible(tablet, 'unpaired');
+    const tablet = await newDevice(browser, await pairingLinkOf(phone));
+    assert.doesNotMatch(await tablet.getByRole('alertdialog').innerText(), /pair again/);
+    await press(tablet, 'Pair this device');
+    await sees(tablet, 'This device is paired.');
 
-      await clearPhone();
-      await pairingLinkOf(phone);
-      await press(phone, 'Use my passkey');
-      await sees(phone, 'This ends your earlier pairing link.');
-      await press(phone, 'Continue');
-      await sees(phone, 'This pairing link or passkey no longer works.');
-      assert.equal(await phone.evaluate('links.sync().then(() => links.state.isPaired)'), true);
-    }));
+    const laptop = await newDevice(browser, startPageOf(lab));
+    await phone.goto(await pairingLinkOf(laptop));
+    await sees(phone, 'must pair again. Your passkey will stop working too.');
+    await press(phone, 'Pair this device');
+    await sees(phone, 'This device is paired.');
+    await phone.evaluate('links.sync()');
 
-  it('keep a code ended that a backup of the server brings back', () =>
-    withBrowser(NO_GRACE, async (browser, lab) => {
-      const backup = temporaryFolder();
-      const laptop = await newDevice(browser, startPageOf(lab));
-      const link = await pairingLinkOf(laptop);
-      await laptop.goto('about:blank');
-      await lab.stopSignaling();
-      cpSync(lab.vaultsFolder, backup, { recursive: true });
-      await lab.startSignaling();
+    await tablet.evaluate('links.sync()');
+    await sees(tablet, 'This device is no longer paired.');
+    assert.equal(await tablet.getByText('This device is paired.').count(), 0);
+    await assertAccessible(tablet, 'unpaired');
 
-      await laptop.goto(startPageOf(lab));
-      await laptop.evaluate('links.unpair()');
-      await laptop.goto('about:blank');
-      await lab.stopSignaling();
-      rmSync(lab.vaultsFolder, { recursive: true });
-      cpSync(backup, lab.vaultsFolder, { recursive: true });
-      await lab.startSignaling();
+    await clearPhone();
+    await pairingLinkOf(phone);
+    await press(phone, 'Use my passkey');
+    await sees(phone, 'This ends your earlier pairing link.');
+    await press(phone, 'Continue');
+    await sees(phone, 'This pairing link or passkey no longer works.');
+    assert.equal(await phone.evaluate('links.sync().then(() => links.state.isPaired)'), true);
+  });
 
-      await laptop.goto(startPageOf(lab));
-      await laptop.evaluate('links.sync()');
-      const finder = await newDevice(browser, link);
-      await press(finder, 'Pair this device');
-      await sees(finder, 'This pairing link or passkey no longer works.');
-    }));
+  // `services/links/invariants.test.ts` restores the vaults of a simulated server.
+  long(it)('keep a code ended that a backup of the server brings back', async () => {
+    const backup = temporaryFolder();
+    const laptop = await newDevice(browser, startPageOf(lab));
+    const link = await pairingLinkOf(laptop);
+    await laptop.goto('about:blank');
+    await lab.stopSignaling();
+    cpSync(lab.vaultsFolder, backup, { recursive: true });
+    await lab.startSignaling();
 
-  it("give nothing to a stranger whose pairing link is only opened, and take an application's own list", () =>
-    withBrowser(NO_GRACE, async (browser, lab) => {
-      const stranger = await newDevice(browser, startPageOf(lab));
-      const link = await pairingLinkOf(stranger);
+    await laptop.goto(startPageOf(lab));
+    await laptop.evaluate('links.unpair()');
+    await laptop.goto('about:blank');
+    await lab.stopSignaling();
+    rmSync(lab.vaultsFolder, { recursive: true });
+    cpSync(backup, lab.vaultsFolder, { recursive: true });
+    await lab.startSignaling();
 
-      const ann = await newDevice(browser, link);
-      await ann.getByRole('alertdialog').waitFor();
-      assert.equal(new URL(ann.url()).hash, '');
-      const secret = await ann.evaluate<string>(`create('Lisbon')`);
-      const listed = await ann.evaluate<{ isPaired: boolean }>('links.state');
-      await ann.keyboard.press('Enter'); // The focus is on "Cancel".
-      await ann.getByRole('alertdialog').waitFor({ state: 'detached' });
+    await laptop.goto(startPageOf(lab));
+    await laptop.evaluate('links.sync()');
+    const finder = await newDevice(browser, link);
+    await press(finder, 'Pair this device');
+    await sees(finder, 'This pairing link or passkey no longer works.');
+  });
 
-      for (const page of [ann, stranger]) await page.evaluate('links.sync()');
-      assert.deepEqual([await ann.evaluate('links.state'), listed.isPaired], [listed, false]);
-      assert.deepEqual(await titlesOf(stranger), []);
+  it("give nothing to a stranger whose pairing link is only opened, and take an application's own list", async () => {
+    const stranger = await newDevice(browser, startPageOf(lab));
+    const link = await pairingLinkOf(stranger);
 
-      // An imported group has the id that its ring gives it.
-      await ann.evaluate(`links.import([{ secret: '${secret}', title: 'Former title' }])`);
-      assert.deepEqual(await titlesOf(ann), ['Lisbon']);
+    const ann = await newDevice(browser, link);
+    await ann.getByRole('alertdialog').waitFor();
+    assert.equal(new URL(ann.url()).hash, '');
+    const secret = await ann.evaluate<string>(`create('Lisbon')`);
+    const listed = await ann.evaluate<{ isPaired: boolean }>('links.state');
+    await ann.keyboard.press('Enter'); // The focus is on "Cancel".
+    await ann.getByRole('alertdialog').waitFor({ state: 'detached' });
 
-      const field = ann.getByLabel('Paste it here');
-      await field.fill('Lisbon');
-      await field.press('Enter');
-      await sees(ann, 'This is not the link of a group.');
-      await field.fill(`Join us: https://elsewhere.invalid/#/${secret}/share`);
-      await field.press('Enter');
-      await ann.waitForURL(`${startPageOf(lab)}#${secret}`);
+    for (const page of [ann, stranger]) await page.evaluate('links.sync()');
+    assert.deepEqual([await ann.evaluate('links.state'), listed.isPaired], [listed, false]);
+    assert.deepEqual(await titlesOf(stranger), []);
 
-      await assert.rejects(ann.evaluate('links.forget()'), /only this device has the whole list/);
-      await ann.evaluate('links.forget({ force: true })');
-      await sees(ann, 'No groups on this device yet.');
-      assert.deepEqual(await ann.evaluate('indexedDB.databases()'), []);
-    }));
+    // An imported group has the id that its ring gives it.
+    await ann.evaluate(`links.import([{ secret: '${secret}', title: 'Former title' }])`);
+    assert.deepEqual(await titlesOf(ann), ['Lisbon']);
+
+    const field = ann.getByLabel('Paste it here');
+    await field.fill('Lisbon');
+    await field.press('Enter');
+    await sees(ann, 'This is not the link of a group.');
+    await field.fill(`Join us: https://elsewhere.invalid/#/${secret}/share`);
+    await field.press('Enter');
+    await ann.waitForURL(`${startPageOf(lab)}#${secret}`);
+
+    await assert.rejects(ann.evaluate('links.forget()'), /only this device has the whole list/);
+    await ann.evaluate('links.forget({ force: true })');
+    await sees(ann, 'No groups on this device yet.');
+    assert.deepEqual(await ann.evaluate('indexedDB.databases()'), []);
+  });
 });

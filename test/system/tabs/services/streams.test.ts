@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
+import { after, afterEach, before, describe, it } from 'node:test';
 import { skipWithout } from '../../../../scripts/lab/programs.ts';
 import { isBeepTone, isTone, isWrong } from '../../../../bench/streams/records.ts';
 import { StreamPage, StreamTab } from '../../../../bench/streams/stream-tab.ts';
 import type { Broadcast, Player } from '../../../../src/services/streams/index.ts';
 import { findFirefox } from '../../../support/firefox.ts';
 import { long } from '../../../support/scale.ts';
-import { OLD, withRelease } from '../../releases/page.ts';
+import { OLD, releasedPage } from '../../releases/page.ts';
 import { Firefox } from '../firefox-browser.ts';
-import { NO_GRACE, withBrowser, withLab, type Tab } from '../harness.ts';
+import { Lab, NO_GRACE, withLab, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/ring.ts';
 import type {} from '../pages/services.ts';
 import { hasPulseAudio, withSoundServer } from './sound-server.ts';
@@ -80,58 +80,67 @@ async function assertPlays(viewer: StreamPage, width: number): Promise<void> {
 }
 
 describe('a live stream', () => {
-  it('plays behind a relay in another profile, after a change of tracks, and after the relay is killed', () =>
-    withBrowser(NO_GRACE, async (browser, lab) => {
-      const source = await (await StreamTab.open(browser, PAGE)).join(lab, 'member');
-      const open = async (): Promise<StreamTab> =>
-        (await StreamTab.open(browser, PAGE)).join(lab, 'guest');
-      const [relay, leaf] = await Promise.all([open(), open()]);
-      await relay.call('watch', { mode: 'decode' });
-      await source.call('publish', SMALL);
-      await relay.untilViewer(({ state }) => state === 'playing');
-      await leaf.call('watch', { mode: 'compare', hasSound: true, uploadKbps: 0 });
-      await assertPlays(leaf, 320);
+  let lab: Lab;
+  let browser: TabBrowser;
 
-      await source.call('replaceTracks', { height: 144 });
-      await assertPlays(leaf, 256);
+  before(async () => {
+    lab = await Lab.start({ ...NO_GRACE, pages: { [OLD]: releasedPage('20463286') } });
+    browser = await lab.launch();
+  });
+  afterEach(() => Promise.all(browser.tabs.map(tab => tab.close())));
+  after(() => lab.close());
 
-      await leaf.untilViewer(({ parent }) => parent === relay.id);
-      await relay.tab.kill();
-      await assertPlays(leaf, 256);
-      assert.equal((await leaf.call('viewer')).parent, source.id);
-    }));
+  it('plays behind a relay in another profile, after a change of tracks, and after the relay is killed', async () => {
+    const source = await (await StreamTab.open(browser, PAGE)).join(lab, 'member');
+    const open = async (): Promise<StreamTab> =>
+      (await StreamTab.open(browser, PAGE)).join(lab, 'guest');
+    const [relay, leaf] = await Promise.all([open(), open()]);
+    await relay.call('watch', { mode: 'decode' });
+    await source.call('publish', SMALL);
+    await relay.untilViewer(({ state }) => state === 'playing');
+    await leaf.call('watch', { mode: 'compare', hasSound: true, uploadKbps: 0 });
+    await assertPlays(leaf, 320);
 
-  it('hides a disabled slide from a relay of the last release and a later viewer behind it, and sends sound of 44.1 kHz', () =>
-    withRelease('20463286', NO_GRACE, async (browser, lab) => {
-      const open = async (page: string, role: 'member' | 'guest'): Promise<Tab> => {
-        const tab = await browser.openTab(`${page}?wait`, await browser.newContext());
-        await tab.evaluate(
-          async options => void (window.ring = await window.Tabring.join(options)),
-          { network: 'test', signaling: lab.signaling.url, role },
-        );
-        return tab;
-      };
-      const source = await open(SERVICES, 'member');
-      const [relay, late] = await Promise.all([open(OLD, 'guest'), open(SERVICES, 'guest')]);
-      await source.evaluate(publishSlide);
-      await relay.evaluate(watchColours, 2_200);
-      await relay.waitFor(() => show.colours.at(-1) === 'red' && show.player.hasAudio);
-      await source.evaluate(() => void (show.track.enabled = false));
-      await relay.waitFor(() => show.colours.at(-1) === 'black');
-      await late.evaluate(watchColours, 0);
-      await late.waitFor(() => show.colours.length >= 3 && show.player.hasAudio);
-      assert.deepEqual(
-        await late.evaluate(() => [
-          [...new Set(show.colours)],
-          show.player.stats.depth,
-          show.player.tracks,
-        ]),
-        [['black'], 2, { video: 'muted', audio: 'live' }],
-      );
-      await source.evaluate(() => void (show.track.enabled = true));
-      await late.waitFor(() => show.colours.at(-1) === 'red');
-      assert.equal(await source.evaluate(() => show.live.error?.message), undefined);
-    }));
+    await source.call('replaceTracks', { height: 144 });
+    await assertPlays(leaf, 256);
+
+    await leaf.untilViewer(({ parent }) => parent === relay.id);
+    await relay.tab.kill();
+    await assertPlays(leaf, 256);
+    assert.equal((await leaf.call('viewer')).parent, source.id);
+  });
+
+  it('hides a disabled slide from a relay of the last release and a later viewer behind it, and sends sound of 44.1 kHz', async () => {
+    const open = async (page: string, role: 'member' | 'guest'): Promise<Tab> => {
+      const tab = await browser.openTab(`${page}?wait`, await browser.newContext());
+      await tab.evaluate(async options => void (window.ring = await window.Tabring.join(options)), {
+        network: 'test',
+        signaling: lab.signaling.url,
+        role,
+      });
+      return tab;
+    };
+    const source = await open(SERVICES, 'member');
+    const [relay, late] = await Promise.all([open(OLD, 'guest'), open(SERVICES, 'guest')]);
+    await source.evaluate(publishSlide);
+    await relay.evaluate(watchColours, 2_200);
+    await relay.waitFor(() => show.colours.at(-1) === 'red' && show.player.hasAudio);
+    await source.evaluate(() => void (show.track.enabled = false));
+    await relay.waitFor(() => show.colours.at(-1) === 'black');
+    await late.evaluate(watchColours, 0);
+    await late.waitFor(() => show.colours.length >= 3 && show.player.hasAudio);
+    assert.deepEqual(
+      await late.evaluate(() => [
+        [...new Set(show.colours)],
+        show.player.stats.depth,
+        show.player.tracks,
+      ]),
+      [['black'], 2, { video: 'muted', audio: 'live' }],
+    );
+    await source.evaluate(() => void (show.track.enabled = true));
+    await late.waitFor(() => show.colours.at(-1) === 'red');
+    assert.equal(await source.evaluate(() => show.live.error?.message), undefined);
+  });
 
   const skip = findFirefox() && hasPulseAudio() ? false : skipWithout('Firefox or pulseaudio');
 
@@ -139,12 +148,12 @@ describe('a live stream', () => {
     'goes from Firefox to Chromium, also from a hidden tab, and the other way',
     { skip },
     () =>
-      withLab(NO_GRACE, async lab => {
-        const chromium = await (await StreamTab.open(await lab.launch(), PAGE)).join(lab, 'member');
+      withLab(NO_GRACE, async own => {
+        const chromium = await (await StreamTab.open(await own.launch(), PAGE)).join(own, 'member');
         await withSoundServer(() =>
-          Firefox.run(async browser => {
-            const tab = await browser.openTab(new URL(PAGE, lab.url).href);
-            const other = await new StreamPage(tab.evaluate).join(lab, 'guest');
+          Firefox.run(async firefox => {
+            const tab = await firefox.openTab(new URL(PAGE, own.url).href);
+            const other = await new StreamPage(tab.evaluate).join(own, 'guest');
             await chromium.call('publish', SMALL);
             await other.call('watch', { mode: 'draw', hasSound: true });
             await assertPlays(other, 320);
@@ -153,7 +162,7 @@ describe('a live stream', () => {
             await other.call('publish', SMALL);
             await chromium.call('watch', { mode: 'compare', hasSound: true });
             await assertPlays(chromium, 320);
-            await browser.openTab('about:blank');
+            await firefox.openTab('about:blank');
             assert.equal(await tab.evaluate('document.hidden'), true);
             await assertPlays(chromium, 320);
           }),
