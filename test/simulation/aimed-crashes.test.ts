@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { STEPS } from './workloads/aimed-crashes.ts';
 import { runOverlay } from './workloads/overlay-run.ts';
+import { isLong } from '../support/scale.ts';
 
 describe('AimedCrashes', () => {
   it('aims at messages that commits really send, and hits several times in a storm', () => {
@@ -11,6 +12,7 @@ describe('AimedCrashes', () => {
       durationMs: 10_000,
       faults: [],
       workload: 'append',
+      slotCount: isLong ? 64 : 8,
       hasCodec: false,
       tamper: (_host, _to, message) => {
         if ('payload' in message && 'type' in message.payload) sent.add(message.payload.type);

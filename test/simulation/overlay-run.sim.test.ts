@@ -50,12 +50,14 @@ describe('a run of the overlay', function () {
     expect(runOverlay({ ...options, seed: 2 }).traceHash).to.not.equal(report.traceHash);
   });
 
+  let calmHash: string | undefined;
   for (const kind of FAULT_KINDS) {
     it(`lets ${kind} happen, and what happens bites`, () => {
       const report = runOverlay({ ...CALM, faults: [kind], durationMs: 20_000 });
       const happened = Object.values(report.faults).reduce((sum, count) => sum + count, 0);
       expect(happened).to.be.above(0);
-      expect(report.traceHash).to.not.equal(runOverlay(CALM).traceHash);
+      calmHash ??= runOverlay({ ...CALM, durationMs: 20_000 }).traceHash;
+      expect(report.traceHash).to.not.equal(calmHash);
       expect(report.found).to.deep.equal([]);
     });
   }

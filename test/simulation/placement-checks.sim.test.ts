@@ -8,7 +8,7 @@ import { RestWatch } from './checkers/rest-watch.ts';
 import { Simulation } from '../../src/simulation/index.ts';
 import { runStorm } from '../core/transaction/storm.ts';
 import { ref } from '../elements/fixtures.ts';
-import { isLong } from '../support/scale.ts';
+import { long } from '../support/scale.ts';
 
 /** The browsers a to f have joined in this order. */
 function cards(changes: Readonly<Record<string, Partial<Traits>>> = {}): Card[] {
@@ -78,9 +78,11 @@ describe('the watch of a ring at rest', () => {
 /* More seeds: `npm run sim -- transactions --placement auto --count 200`. */
 describe('transactions under all faults with automatic placement', function () {
   this.timeout(120_000);
-  // Degree 4 in compact placement, a change of placement in each direction, and tabs of an earlier release.
-  for (const seed of isLong ? [1, 13, 19, 4, 10] : [1, 19, 10]) {
-    it(`stay strictly serializable, and the cells come to rest (seed ${seed})`, () => {
+  // Seed 19 has a change of placement in each direction, and seed 10 has tabs of an earlier release.
+  for (const seed of [1, 13, 19, 4, 10]) {
+    const test = seed === 19 || seed === 10 ? it : long(it);
+
+    test(`stay strictly serializable, and the cells come to rest (seed ${seed})`, () => {
       const { violations, counts } = runStorm(seed, { placement: 'auto' });
       expect(violations).to.deep.equal([]);
       expect(counts['committed']).to.be.above(0);

@@ -6,6 +6,7 @@ import { BLOCKS } from '../project/documentation/pages.ts';
 import { EPOCH_MS } from '../support/storm.ts';
 import { expectWarning } from '../support/warnings.ts';
 import { FORKING, CONTINUING, until, untilWhole } from '../support/world.ts';
+import { isLong } from '../support/scale.ts';
 
 /*
  * Goal: the examples of the pages on recovery do what they say. In a healthy ring their handlers are never called, so
@@ -113,7 +114,7 @@ describe(`the examples of ${PAGES.join(' and ')}`, () => {
   });
 
   it('keep many pairs of rows, although two tabs resolve them at once', () => {
-    const sim = new Simulation({ seed: 3, slotCount: 4, hasManyFounders: true });
+    const sim = new Simulation({ seed: 3, slotCount: 4, hasManyFounders: true, hasCodec: isLong });
     const failures: unknown[] = [];
     const keepBoth = (ring: Tabring): Promise<unknown> => {
       const resolveConflict = (id: string) =>

@@ -47,10 +47,11 @@ describe('the register workload', function () {
     expect(work['lostForGood']).to.equal(0);
   });
 
-  it('repeats itself from a seed, and from the plan it made', () => {
+  // `overlay-run.sim.test.ts` repeats a run with lookups.
+  long(it)('repeats itself from a seed, and from the plan it made', () => {
     const options = { ...BRIEF, faults: ALL };
     const report = runOverlay(options);
-    if (isLong) expect(runOverlay(options)).to.deep.equal(report);
+    expect(runOverlay(options)).to.deep.equal(report);
     expect(runOverlay({ ...options, faults: [], plan: report.plan })).to.deep.equal(report);
   });
 

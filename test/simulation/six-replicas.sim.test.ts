@@ -45,9 +45,6 @@ const STORMS: Record<string, (seed: number) => Report | Promise<Report>> = {
   management: seed => management(seed, { isShort: true }),
 };
 
-/** The storms that depend most on the placement of replicas. The others are long. */
-const SHORT = new Set(['transactions', 'snapshots', 'merges', 'vault']);
-
 describe('six replicas', function () {
   this.timeout(600_000);
   allowWarning(/rows of cards have lost to other rows with the same keys/);
@@ -58,7 +55,8 @@ describe('six replicas', function () {
   });
 
   for (const [name, run] of Object.entries(STORMS)) {
-    const declare = SHORT.has(name) ? it : long(it);
+    // The tests of each layer run its storm with fewer replicas.
+    const declare = name === 'transactions' ? it : long(it);
     declare(`pass the storm of ${name} (seed ${SIX_REPLICAS_SEED})`, async () => {
       const { violations } = await run(SIX_REPLICAS_SEED);
       expect(violations).to.deep.equal([]);

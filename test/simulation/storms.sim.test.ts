@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { runOverlay } from './workloads/overlay-run.ts';
 import type { FaultKind } from '../../src/simulation/index.ts';
-import { sample } from '../support/scale.ts';
+import { long, sample } from '../support/scale.ts';
 
 /**
  * Goal: what no scenario thought of. Method: small rings in storms of each kind of fault, with
@@ -48,7 +48,9 @@ describe('storms', () => {
     { faults: ['churn'], seed: 10, workload: 'none' },
     { faults: ['churn'], seed: 23, workload: 'lookup' },
   ] as const) {
-    it(`of ${faults[0]} where a fifth of the pairs never have a link leave each range one owner (seed ${seed})`, () => {
+    const test = workload === 'lookup' ? it : long(it);
+
+    test(`of ${faults[0]} where a fifth of the pairs never have a link leave each range one owner (seed ${seed})`, () => {
       const { found } = runOverlay({ ...FIFTH_MISSING, nodes: 24, seed, faults, workload });
       expect(found).to.deep.equal([]);
     });

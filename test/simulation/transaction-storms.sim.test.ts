@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { runOverlay, type OverlayRunOptions } from './workloads/overlay-run.ts';
-import { isLong, sample } from '../support/scale.ts';
+import { isLong, long, sample } from '../support/scale.ts';
 
 /**
  * Goal: what no scenario thought of. Method: lists under transactions in storms of all faults, with
@@ -31,7 +31,9 @@ describe('storms over transactions', function () {
   this.timeout(120_000);
   for (const { degree, nodes, all } of STORMS) {
     for (const seed of isLong ? all : all.slice(0, 1)) {
-      it(`leave ${degree} replicas strictly serializable (seed ${seed})`, () => {
+      const test = degree === 3 || degree === 6 ? it : long(it);
+
+      test(`leave ${degree} replicas strictly serializable (seed ${seed})`, () => {
         // Only spread placement gives the keys of one transaction different owners.
         expectSound({
           nodes,
@@ -54,7 +56,9 @@ describe('storms over ranges', function () {
     [4, [4, 5, 6]],
   ] as const) {
     for (const seed of sample(all)) {
-      it(`let no phantom in, and lose no row, with ${degree} replicas (seed ${seed})`, () => {
+      const test = degree === 4 ? it : long(it);
+
+      test(`let no phantom in, and lose no row, with ${degree} replicas (seed ${seed})`, () => {
         expectSound({ nodes: 6, seed, degree, faults: [...FAULTS, 'disk'], workload: 'range' });
       });
     }

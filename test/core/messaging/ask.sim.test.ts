@@ -8,7 +8,7 @@ import type {
   SimulationOptions,
 } from '../../../src/simulation/index.ts';
 import { anyone, bytes, text } from '../scenario/helpers.ts';
-import { isLong, sample, seedsTo } from '../../support/scale.ts';
+import { isLong, long, sample, seedsTo } from '../../support/scale.ts';
 import { begin, countSent, grow, growBranched } from './helpers.ts';
 
 const OP = { type: 'ask', handler: 'who/1', payload: bytes('who is there?') } as const;
@@ -61,7 +61,9 @@ describe('ask, a question to all peers (simulated)', function () {
   this.timeout(120_000);
 
   for (const count of [1, 2, 3, 17, 64]) {
-    it(`merges the answers of ${count} peers, with one message and one report each`, () => {
+    const test = count < 64 ? it : long(it);
+
+    test(`merges the answers of ${count} peers, with one message and one report each`, () => {
       const sim = grow(count, { seed: count, config: { hasReplicas: false, ...MERGING } });
       sim.run(20_000);
       const asked = answer(sim);
@@ -78,7 +80,9 @@ describe('ask, a question to all peers (simulated)', function () {
   }
 
   for (const seed of sample([6, 8, 11, 24])) {
-    it(`counts each peer in a branch once (seed ${seed})`, () => {
+    const test = seed === 6 ? it : long(it);
+
+    test(`counts each peer in a branch once (seed ${seed})`, () => {
       const sim = growBranched({ seed, config: MERGING }, 0.3);
       answer(sim);
       for (const origin of sim.random.sample(sim.members, 3)) {
@@ -94,7 +98,11 @@ describe('ask, a question to all peers (simulated)', function () {
     it(`collects one answer from each surviving peer while peers crash (seed ${seed})`, () => {
       // Replicas are most of the cost. They add links, and so change who gets which part.
       const hasReplicas = isLong || seed === 2;
-      const sim = grow(32, { seed, config: { hasReplicas, ...MERGING } });
+      const sim = grow(32, {
+        seed,
+        hasCodec: isLong || seed === 1,
+        config: { hasReplicas, ...MERGING },
+      });
       sim.run(10_000);
       const asked = answer(sim, () => sim.random.between(0, 40));
       const origin = anyone(sim);
@@ -170,7 +178,7 @@ describe('ask, a question to all peers (simulated)', function () {
   });
 
   it('returns up to 16 separate answers if there is no merge function', () => {
-    const sim = grow(24, { seed: 6 });
+    const sim = grow(24, { seed: 6, config: { hasReplicas: isLong } });
     sim.run(10_000);
     answer(sim);
     const { answers, names, count, reached } = spread(sim.await(anyone(sim), OP));

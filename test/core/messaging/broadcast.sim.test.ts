@@ -9,7 +9,7 @@ import {
   type SimulationOptions,
 } from '../../../src/simulation/index.ts';
 import { addPeers, anyone, bytes } from '../scenario/helpers.ts';
-import { sample, seedsTo } from '../../support/scale.ts';
+import { isLong, sample, seedsTo } from '../../support/scale.ts';
 import { begin, countSent, grow, growBranched, Received } from './helpers.ts';
 
 const OP = { type: 'broadcast', payload: bytes('to all') } as const;
@@ -29,7 +29,11 @@ describe('broadcast (simulated)', function () {
 
   for (const count of [1, 2, 3, 17, 64]) {
     it(`reaches ${count} peers with one message each, in logarithmic depth`, () => {
-      const sim = grow(count, { seed: count, config: { hasReplicas: false } });
+      const sim = grow(count, {
+        seed: count,
+        config: { hasReplicas: false },
+        hasCodec: isLong || count < 64,
+      });
       sim.run(20_000);
       for (const origin of sim.random.sample(sim.members, Math.min(count, 4))) {
         const received = new Received(sim);
@@ -79,7 +83,7 @@ describe('broadcast (simulated)', function () {
 
   for (const seed of seedsTo(6)) {
     it(`reaches each surviving peer once while peers crash (seed ${seed})`, () => {
-      const sim = grow(32, { seed });
+      const sim = grow(32, { seed, hasCodec: isLong });
       sim.run(10_000);
       const received = new Received(sim);
       const origin = anyone(sim);
@@ -107,7 +111,7 @@ describe('broadcast (simulated)', function () {
     });
 
     it(`reports the intervals that it could not reach before the deadline (seed ${seed})`, () => {
-      const sim = grow(24, { seed });
+      const sim = grow(24, { seed, config: { hasReplicas: isLong } });
       sim.run(10_000);
       const received = new Received(sim);
       const origin = anyone(sim);
@@ -160,7 +164,7 @@ describe('broadcast (simulated)', function () {
   });
 
   it('is delivered once to a paused peer whose part was reassigned', () => {
-    const sim = grow(24, { seed: 7 });
+    const sim = grow(24, { seed: 7, config: { hasReplicas: isLong } });
     sim.run(10_000);
     const received = new Received(sim);
     const origin = anyone(sim);

@@ -9,7 +9,7 @@ import type {
   Simulation,
 } from '../../../src/simulation/index.ts';
 import { anyone, AUTO, bytes, overlay, settle } from '../scenario/helpers.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { isLong, seedsTo } from '../../support/scale.ts';
 import { begin, grow, Received, typeOf } from './helpers.ts';
 
 const GROUP = 'room-7';
@@ -99,7 +99,7 @@ describe('groups (simulated)', function () {
     });
 
     it(`deliver to every member at any time after two keepers have crashed (seed ${seed})`, () => {
-      const sim = grow(20, { seed });
+      const sim = grow(20, { seed, config: { hasReplicas: isLong } });
       const crashing = sim.random.sample(keepers(sim), 2);
       const members = sim.random.sample(
         sim.members.filter(host => !crashing.includes(host)),
@@ -149,7 +149,7 @@ describe('groups (simulated)', function () {
     }
 
     it(`keep their members while other peers join and leave the ring (seed ${seed})`, () => {
-      const sim = grow(12, { seed });
+      const sim = grow(12, { seed, config: { hasReplicas: isLong } });
       const members = sim.random.sample(sim.members, 4);
       join(sim, members);
       const received = new Received(sim);
@@ -167,7 +167,7 @@ describe('groups (simulated)', function () {
     });
 
     it(`report a crashed member as undelivered until its membership expires (seed ${seed})`, () => {
-      const sim = grow(12, { seed });
+      const sim = grow(12, { seed, config: { hasReplicas: isLong } });
       const members = sim.random.sample(sim.members, 4);
       join(sim, members);
       const [crashed, ...staying] = members;
@@ -295,7 +295,7 @@ describe('groups (simulated)', function () {
 
   for (const seed of seedsTo(3)) {
     it(`deliver to the members of both sides after a network partition heals (seed ${seed})`, () => {
-      const sim = grow(12, { seed, hasCodec: false });
+      const sim = grow(12, { seed, hasCodec: false, config: { hasReplicas: isLong } });
       const groups = [sim.members.slice(0, 3), sim.members.slice(3)];
       join(sim, [groups[0]![0]!, groups[1]![0]!]);
       sim.partition(groups.map(group => group.map(({ id }) => id)));

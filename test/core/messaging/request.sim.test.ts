@@ -3,7 +3,7 @@ import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import { encodeMessage } from '../../../src/core/peer/protocol.ts';
 import { anyone, bytes, settle } from '../scenario/helpers.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { isLong, seedsTo } from '../../support/scale.ts';
 import { ask, begin, grow, handle, replyOf, typeOf } from './helpers.ts';
 
 /** Two peers without a link to each other, so that what they say takes a way that can be cut. */
@@ -135,7 +135,7 @@ describe('request (simulated)', function () {
   });
 
   it('fails as absent if the target crashed long ago', () => {
-    const sim = grow(14, { seed: 6 });
+    const sim = grow(14, { seed: 6, hasCodec: isLong });
     const [from, to] = strangers(sim);
     sim.crash(to);
     settle(sim);

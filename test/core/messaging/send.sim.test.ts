@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import type { PeerMessage } from '../../../src/core/peer/protocol.ts';
 import { anyone, bytes, settle } from '../scenario/helpers.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { isLong, seedsTo } from '../../support/scale.ts';
 import { begin, countSent, grow, Received, send, typeOf } from './helpers.ts';
 
 /**
@@ -109,7 +109,7 @@ describe('send (simulated)', function () {
   });
 
   it('costs two messages a hop, and a directory lookup at first', () => {
-    const sim = grow(32, { seed: 8 });
+    const sim = grow(32, { seed: 8, config: { hasReplicas: isLong } });
     sim.run(20_000);
     const counts = countSent(sim);
     const [from, to] = [sim.members[0]!, sim.members[16]!];

@@ -5,6 +5,7 @@ import { likeLaterRelease } from '../../support/later-release.ts';
 import { runOverlay } from '../../simulation/workloads/overlay-run.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import { grow } from '../scenario/helpers.ts';
+import { isLong } from '../../support/scale.ts';
 
 /** Two peers without a link, and one that has a link to the first: whatever goes to the second is passed on. */
 function farApart(sim: Simulation): Record<'by' | 'at' | 'far', SimulatedPeer> {
@@ -27,6 +28,7 @@ describe('a peer that receives messages of a later release (simulated)', functio
       const { found, work } = runOverlay({
         ...options,
         placement: 'auto',
+        slotCount: isLong ? 64 : 8,
         tamper: likeLaterRelease,
       });
       expect(found).to.deep.equal([]);
@@ -35,7 +37,7 @@ describe('a peer that receives messages of a later release (simulated)', functio
   }
 
   it('forwards a request of an unknown type, and its target answers routing.unknown', () => {
-    const sim = grow(24, { seed: 1 });
+    const sim = grow(24, { seed: 1, config: { hasReplicas: isLong } });
     const { by, at, far } = farApart(sim);
     const answers: string[] = [];
     sim.onSend.push((host, message) => {

@@ -3,7 +3,7 @@ import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import type { Fault } from '../../../src/simulation/faults/fault-plan.ts';
 import { runOverlay } from '../../simulation/workloads/overlay-run.ts';
 import { Random } from '../../../src/simulation/world/random.ts';
-import { isLong } from '../../support/scale.ts';
+import { isLong, long } from '../../support/scale.ts';
 
 const NODES = 7;
 const STORM_MS = 6_000;
@@ -38,7 +38,10 @@ function crashes(hub: number, random: Random): Fault[] {
  */
 describe('relays that crash, where half of all pairs cannot link', () => {
   for (let seed = 1; seed <= (isLong ? 200 : 2); seed++) {
-    it(`lose no data, and the ring converges (seed ${seed})`, () => {
+    // Seed 2 has transactions, in the default placement.
+    const test = seed === 2 ? it : long(it);
+
+    test(`lose no data, and the ring converges (seed ${seed})`, () => {
       const random = new Random(seed);
       const hub = 1 + random.below(2);
       const plan = crashes(hub, random);

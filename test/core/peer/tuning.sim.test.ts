@@ -3,7 +3,7 @@ import { Tunable } from '../../../src/core/peer/tunable.ts';
 import { initialTuning, type Tuning } from '../../../src/core/peer/tuning.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import { get, grow, put, settle } from '../scenario/helpers.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { isLong, seedsTo } from '../../support/scale.ts';
 
 /** The ends of what `configure` takes. */
 const SLOW: Tuning = {
@@ -67,7 +67,7 @@ describe('peers that are tuned while they run (simulated)', function () {
 
   for (const seed of seedsTo(4)) {
     it(`keep a stable ring without suspicions when the slowest and fastest settings are mixed (seed ${seed})`, () => {
-      const sim = grow(12, { seed });
+      const sim = grow(12, { seed, hasCodec: isLong });
       sim.members.forEach((host, i) => tune(host, i % 2 === 0 ? SLOW : QUICK));
       let suspicionCount = 0;
       let changeCount = 0;

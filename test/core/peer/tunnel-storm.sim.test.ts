@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Random, type Simulation } from '../../../src/simulation/index.ts';
 import { runOverlay } from '../../simulation/workloads/overlay-run.ts';
-import { isLong, seedsTo } from '../../support/scale.ts';
+import { isLong, long, seedsTo } from '../../support/scale.ts';
 
 const STORM_MS = 12_000;
 const WORKLOADS = ['append', 'bank', 'set', 'range'] as const;
@@ -57,7 +57,9 @@ describe('tunnels, with changing routes and restarts of the server', () => {
 
   // Seed 1 has spread placement, and seed 4 the default one.
   for (const seed of isLong ? seedsTo(100) : [1, 4]) {
-    it(`lose no data, and let transactions commit (seed ${seed})`, () => {
+    const test = seed === 4 ? it : long(it);
+
+    test(`lose no data, and let transactions commit (seed ${seed})`, () => {
       counts.tunnels = 0;
       let storm!: { sim: Simulation; blocked: string };
       const { found, work } = runOverlay({

@@ -156,7 +156,7 @@ describe('a page that waits for a majority', () => {
       crash(story);
       const writes = Promise.allSettled(staying.map(ring => ring.put(`of ${ring.id}`, 1)));
       await Promise.all(notes.map((own, id) => own.insert({ id })));
-      await sim.sleep(9 * MINUTE_MS);
+      await sim.sleep(isLong ? 9 * MINUTE_MS : AWAY_MS);
       const waiting = await rateOver(story, MINUTE_MS);
 
       assert.ok((await writes).every(({ status }) => status === 'rejected'));

@@ -3,7 +3,7 @@ import { toId } from '../../../src/core/kernel/identifier.ts';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { OverlapCounter } from '../../../scripts/lab/simulation/checks.ts';
 import { Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
-import { isLong, sample, seedsTo } from '../../support/scale.ts';
+import { isLong, long, sample, seedsTo } from '../../support/scale.ts';
 import { anyone, bytes, expectAll, fill, growSpread, put, settle, SLOT_COUNT } from './helpers.ts';
 
 function hostOf(sim: Simulation, peer: PeerId): SimulatedPeer {
@@ -74,7 +74,8 @@ describe('a ring under faults (simulated)', function () {
     settle(sim);
   });
 
-  it('grows to forty peers at once without overlapping ranges or lost data', () => {
+  // `membership.sim.test.ts` admits 15 peers at once, and a test below keeps every value while five join.
+  long(it)('grows to forty peers at once without overlapping ranges or lost data', () => {
     const sim = new Simulation({ seed: 1, slotCount: SLOT_COUNT });
     const overlaps = new OverlapCounter(sim);
     sim.addPeer();

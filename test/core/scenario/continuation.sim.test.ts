@@ -21,9 +21,9 @@ function world(
   size: number,
   config: PeerConfig = {},
   degree = 4,
-  peer: PeerOptions = AUTO,
+  { peer = AUTO, hasCodec = true }: { peer?: PeerOptions; hasCodec?: boolean } = {},
 ) {
-  const sim = new Simulation({ seed, degree, slotCount: 16, config });
+  const sim = new Simulation({ seed, degree, slotCount: 16, config, hasCodec });
   const conflicts = conflictsOf(sim);
   for (let i = 0; i < size; i++) {
     sim.addPeer(peer);
@@ -35,7 +35,7 @@ function world(
 
 /** Each peer has only a part of the keys, and no standby copy of the others. */
 function spreadWorld(seed: number, size: number, config: PeerConfig = {}, degree = 4) {
-  return world(seed, size, config, degree, { placement: 'spread' });
+  return world(seed, size, config, degree, { peer: { placement: 'spread' } });
 }
 
 describe('a continuation without the majority (simulated)', () => {
@@ -206,7 +206,7 @@ describe('a continuation without the majority (simulated)', () => {
   }
 
   it('keeps the changes of a visitor that was left without any replica (seed 9)', () => {
-    const sim = new Simulation({ seed: 9, slotCount: 16 });
+    const sim = new Simulation({ seed: 9, slotCount: 16, hasCodec: isLong });
     const all = Array.from({ length: 6 }, () => {
       const host = sim.addPeer({ ...AUTO, role: 'auto' });
       sim.run(700);
@@ -297,7 +297,8 @@ describe('a continuation without the majority (simulated)', () => {
  */
 function storm(seed: number, degree: number): boolean {
   const replicas = { deletedMs: 4_000, repairMs: 2_000 };
-  const { sim, conflicts, founder } = world(seed, 2 + (seed % 4), { replicas }, degree);
+  const size = 2 + (seed % 4);
+  const { sim, conflicts, founder } = world(seed, size, { replicas }, degree, { hasCodec: isLong });
   const { random } = sim;
   const keys = Array.from({ length: 10 }, (_, i) => `key-${i}`);
   /** What each key may have in the end: the last that was confirmed, and what may have been written since. */

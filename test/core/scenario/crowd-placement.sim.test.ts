@@ -3,6 +3,7 @@ import type { SimulatedJoinOptions } from '../../../src/simulation/index.ts';
 import { olderCores } from '../../support/older-core.ts';
 import { JOIN, NETWORK, type WorldOptions } from '../../support/world.ts';
 import { meet, type Meeting } from './meeting.ts';
+import { long } from '../../support/scale.ts';
 
 /** The replicas must be on separate browsers again within these times. */
 const AFTER_CRASH_MS = 3_000;
@@ -65,7 +66,9 @@ describe('a crowd with default options', () => {
     }, OPTIONS));
 
   for (const victim of 'ABCD') {
-    it(`refills the cells of the crashed owner ${victim} without asking it for a copy`, () =>
+    const test = 'AB'.includes(victim) ? it : long(it);
+
+    test(`refills the cells of the crashed owner ${victim} without asking it for a copy`, () =>
       meet(async m => {
         await m.begin('ABCDEFGHIJKLM');
         m.sim.crash(m.of(victim));

@@ -11,6 +11,7 @@ import type {
 import { Deferred } from '../../../src/runtime/wait.ts';
 import { CONTINUING, withRings } from '../../support/world.ts';
 import { errorOf, expectCode, tabringCodeOf } from '../../support/errors.ts';
+import { isLong } from '../../support/scale.ts';
 
 const WORLD = { slotCount: 16, hasCodec: true };
 
@@ -166,7 +167,7 @@ describe('watchPeer (simulated)', () => {
     }));
 
   it('follows a peer without a link', () =>
-    withRings({ ...WORLD, count: 20 }, async (rings, sim) => {
+    withRings({ ...WORLD, count: 20, slotCount: isLong ? 16 : 2 }, async (rings, sim) => {
       const pairs = rings.flatMap(a => rings.map(b => [a, b] as const));
       const [watcher, peer] = pairs.find(([a, b]) => a !== b && !isLinked(a, b))!;
       const states = statesOf(watcher, peer.id);

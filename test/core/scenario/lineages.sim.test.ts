@@ -10,7 +10,7 @@ import {
 } from '../../../src/simulation/index.ts';
 import { conflictsOf, founders, goOn, untilOne, type Conflict } from './networks.ts';
 import { AUTO, bytes, expectAll, get, put, text } from './helpers.ts';
-import { long, sample } from '../../support/scale.ts';
+import { isLong, long, sample } from '../../support/scale.ts';
 
 /**
  * Goal: networks of one name that were founded apart become one, and no value that was acknowledged
@@ -33,6 +33,7 @@ type Options = {
   /** Of all but the first side. */
   readonly otherTerms?: { readonly degree: number; readonly slotCount: number };
   readonly config?: PeerConfig;
+  readonly hasCodec?: boolean;
   readonly tamper?: NonNullable<SimulationOptions['tamper']>;
   readonly network?: NonNullable<SimulationOptions['network']>;
 };
@@ -151,7 +152,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
   ] as const) {
     const declare = seed === 12 ? it : long(it);
     declare(`merge while peers crash and restart (degree ${degree}, seed ${seed})`, () => {
-      const world = foundApart({ seed, degree, sizes: [5, 5] });
+      const world = foundApart({ seed, degree, sizes: [5, 5], hasCodec: isLong });
       const { sim } = world;
       const random = sim.random.fork();
       const written = new Map([...fillSide(world, 0, 10), ...fillSide(world, 1, 10)]);
@@ -338,7 +339,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
   });
 
   it('take no old values from a peer that returns after the merge (seed 9)', () => {
-    const world = foundApart({ seed: 9, sizes: [4, 5] });
+    const world = foundApart({ seed: 9, sizes: [4, 5], hasCodec: isLong });
     const { sim, sides } = world;
     const expected = new Map<string, string | null>(fillSide(world, 1, 16));
     sim.run(3_000);
@@ -361,7 +362,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
   });
 
   it('merge only when a majority of the crashed younger network has returned (seed 10)', () => {
-    const world = foundApart({ seed: 10, sizes: [4, 4] });
+    const world = foundApart({ seed: 10, sizes: [4, 4], hasCodec: isLong });
     const { sim, sides } = world;
     const expected = new Map([...fillSide(world, 0, 6), ...fillSide(world, 1, 12)]);
     sim.run(3_000);
@@ -386,7 +387,7 @@ describe('networks of one name that were founded apart (simulated)', () => {
   it('keep the larger one when the lone founder of the older one returns briefly (seed 13)', () => {
     // He goes again in the middle of it, and comes back later.
     for (const visitMs of [4_500, 5_500, 8_000]) {
-      const world = foundApart({ seed: 13, sizes: [1, 4], config: SETTLED });
+      const world = foundApart({ seed: 13, sizes: [1, 4], config: SETTLED, hasCodec: isLong });
       const { sim, sides } = world;
       const alone = fillSide(world, 0, 4);
       const expected = fillSide(world, 1, 16);
@@ -411,7 +412,14 @@ describe('networks of one name that were founded apart (simulated)', () => {
   it('lose no value to collected deletions when tabs reload during the merge (seed 14)', () => {
     const replicas = { deletedMs: 2_000, repairMs: 1_000 };
     const network = { latency: { type: 'uniform', minMs: 20, maxMs: 60 } } as const;
-    const world = foundApart({ seed: 14, degree: 3, sizes: [3, 3], config: { replicas }, network });
+    const world = foundApart({
+      seed: 14,
+      degree: 3,
+      sizes: [3, 3],
+      config: { replicas },
+      network,
+      hasCodec: isLong,
+    });
     const { sim, sides } = world;
     for (let i = 0; i < 40; i++) {
       put(sim, oneOf(world, 0), `gone-${i}`, 'soon');
@@ -467,7 +475,9 @@ describe('networks of one name that were founded apart (simulated)', () => {
   });
 
   for (const seed of [4, 7, 11]) {
-    it(`keep serving in the younger one while the older one has no majority (seed ${seed})`, () => {
+    const test = seed === 7 ? it : long(it);
+
+    test(`keep serving in the younger one while the older one has no majority (seed ${seed})`, () => {
       const world = foundApart({ seed, sizes: [4, 4], config: SETTLED });
       const { sim, sides } = world;
       const older = fillSide(world, 0, 6);

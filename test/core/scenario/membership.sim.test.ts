@@ -9,14 +9,14 @@ import { anyone, expectAll, fill, get, growSpread, put, settle, SLOT_COUNT } fro
 
 /**
  * Goal: whatever peers do — join at once, leave, close, crash, sleep, come back — the ring becomes
- * perfect again and no value is lost. Method: whole peers, simulated, with the real codec.
+ * perfect again and no value is lost. Method: whole peers, simulated.
  */
 describe('a ring whose membership changes (simulated)', function () {
   this.timeout(120_000);
 
   for (const seed of seedsTo(12)) {
     it(`admits 15 peers at once without overlapping ranges (seed ${seed})`, () => {
-      const sim = new Simulation({ seed, slotCount: SLOT_COUNT });
+      const sim = new Simulation({ seed, slotCount: SLOT_COUNT, hasCodec: isLong });
       const overlaps = new OverlapCounter(sim);
       sim.addPeer();
       sim.run(100);
@@ -27,7 +27,7 @@ describe('a ring whose membership changes (simulated)', function () {
     });
 
     it(`heals and keeps its data when peers crash during joins (seed ${seed})`, () => {
-      const sim = growSpread(10, { seed });
+      const sim = growSpread(10, { seed, hasCodec: isLong });
       const expected = fill(sim, 12);
       for (let round = 0; round < 4; round++) {
         sim.addPeer();
@@ -94,7 +94,7 @@ describe('a ring whose membership changes (simulated)', function () {
     });
 
     it(`keeps every value while tabs are closed one by one, to the last (seed ${seed})`, () => {
-      const sim = growSpread(9, { seed });
+      const sim = growSpread(9, { seed, hasCodec: isLong });
       const expected = fill(sim, 20);
       while (sim.members.length > 1) {
         const closed = anyone(sim);
@@ -168,7 +168,7 @@ describe('a ring whose membership changes (simulated)', function () {
 
   it('halves ranges, so that none is much wider than twice the mean', () => {
     for (const count of isLong ? [2, 4, 8, 16, 32] : [2, 4, 8, 16]) {
-      const sim = growSpread(count, { seed: count });
+      const sim = growSpread(count, { seed: count, hasCodec: isLong });
       const widths = sim.members.map(host => {
         const state = host.peer?.ring.state;
         return state ? distance(state.pred.position, state.self.position) || SPACE : 0;

@@ -6,6 +6,7 @@ import {
 import { compareVersions } from '../../../src/core/replication/content/version.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import { bytes, get, grow } from './helpers.ts';
+import { long } from '../../support/scale.ts';
 
 const KEYS = ['a', 'b', 'c'];
 /** Nobody observes this one. */
@@ -70,7 +71,9 @@ describe('observing several keys (simulated)', function () {
     [1, 0],
     [5, 1],
   ] as const) {
-    it(`reports each commit in one call, with ${crashCount} crashing peers (seed ${seed})`, () => {
+    const test = crashCount > 0 ? it : long(it);
+
+    test(`reports each commit in one call, with ${crashCount} crashing peers (seed ${seed})`, () => {
       const { calls, written } = run(seed, crashCount);
       expect(written.size, 'commits').to.be.above(50);
       for (const told of calls) {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { partitionKey, toElement } from '../../../src/core/replication/content/sort-key.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { isLong, seedsTo } from '../../support/scale.ts';
 import { anyone, bytes, grow } from './helpers.ts';
 
 const ROOM = partitionKey('room');
@@ -95,7 +95,7 @@ describe('observed ranges (simulated)', function () {
 
   for (const seed of seedsTo(3)) {
     it(`report no partial commit without a gap while peers crash (seed ${seed})`, () => {
-      const sim = grow(10, { seed });
+      const sim = grow(10, { seed, hasCodec: isLong });
       const watchers = sim.members.slice(0, 5).map(host => observe(sim, host));
       let count = 0;
       const writeOn = (host: SimulatedPeer): void => {

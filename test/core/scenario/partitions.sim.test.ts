@@ -14,6 +14,7 @@ import type {
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import type { CommitItem } from '../../../src/core/transaction/transaction-contract.ts';
 import { anyone, bytes, get, grow, untilRight } from './helpers.ts';
+import { isLong } from '../../support/scale.ts';
 
 const ROOM = partitionKey('room');
 
@@ -161,7 +162,7 @@ describe('partitions (simulated)', function () {
   });
 
   it('hold at most 10,000 items, and still allow updates when full', () => {
-    const sim = grow(4, { seed: 6 });
+    const sim = grow(4, { seed: 6, hasCodec: isLong });
     const sortKeys = Array.from({ length: PARTITION_ITEMS_MAX - 1 }, (_, i) => `row-${i}`);
     fill(sim, sortKeys);
     // A commit is confirmed before its decision reaches the other owners, and each counts only the items that it has.

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { ringFaults } from '../../../scripts/lab/simulation/checks.ts';
 import { Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
-import { sample, seedsTo } from '../../support/scale.ts';
+import { isLong, sample, seedsTo } from '../../support/scale.ts';
 import {
   addPeers,
   anyone,
@@ -111,7 +111,7 @@ describe('a ring with restarts or a slow network (simulated)', function () {
 
   for (const seed of seedsTo(3)) {
     it(`serves all values at once when only one tab of a browser is left (seed ${seed})`, () => {
-      const sim = grow(9, { seed, network: { latency: NEAR } });
+      const sim = grow(9, { seed, network: { latency: NEAR }, hasCodec: isLong });
       const expected = fill(sim, 40);
       const last = closeAllButOne(sim);
       const sinceMs = sim.nowMs;
@@ -128,7 +128,7 @@ describe('a ring with restarts or a slow network (simulated)', function () {
     });
 
     it(`loses no data when eight of nine peers crash at once and return (seed ${seed})`, () => {
-      const sim = grow(9, { seed });
+      const sim = grow(9, { seed, hasCodec: isLong });
       const expected = fill(sim, 10);
       const [last, ...others] = sim.members;
       for (const host of others) sim.crash(host);
@@ -190,7 +190,7 @@ describe('a ring with restarts or a slow network (simulated)', function () {
     });
 
     it(`completes the handover of an adopted peer quickly, despite dead links to its earlier run (seed ${seed})`, () => {
-      const sim = grow(8, { seed });
+      const sim = grow(8, { seed, hasCodec: isLong });
       const host = anyone(sim);
       const clients = sim.members.filter(other => other !== host);
       let isBusy = true;

@@ -11,7 +11,7 @@ import {
   type SetValue,
 } from '../../simulation/workloads/value-sets.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
-import { sample, seedsTo } from '../../support/scale.ts';
+import { isLong, sample, seedsTo } from '../../support/scale.ts';
 import { anyone, grow, settle } from './helpers.ts';
 
 const SET = setKey('tags');
@@ -77,7 +77,7 @@ describe('a set with many concurrent writers (simulated)', function () {
   for (const degree of sample([3, 5])) {
     for (const seed of seedsTo(2)) {
       it(`refuses no call of a live peer while others crash (degree ${degree}, seed ${seed})`, () => {
-        const sim = grow(16, { seed, degree });
+        const sim = grow(16, { seed, degree, hasCodec: isLong });
         const victims = sim.random.sample(sim.members, 2);
         // Never back: the second one may own what the first did, and goes when others stand in for that.
         victims.forEach((victim, i) => sim.after(200 + 5_000 * i, () => sim.crash(victim)));

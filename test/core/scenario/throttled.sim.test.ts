@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { overlayFaults, sortedMembers } from '../../../scripts/lab/simulation/checks.ts';
 import { RingWatch } from '../../../src/simulation/index.ts';
-import { long, seedsTo } from '../../support/scale.ts';
+import { isLong, long, seedsTo } from '../../support/scale.ts';
 import { grow } from './helpers.ts';
 
 /**
@@ -19,7 +19,7 @@ describe('peers whose timers are throttled', () => {
 
     test(`stay on the ring: ${count} of 16, with one timer in ${grainMs / 1_000} s`, () => {
       for (const seed of seedsTo(3)) {
-        const sim = grow(16, { seed, config: { hasReplicas: false } });
+        const sim = grow(16, { seed, hasCodec: isLong, config: { hasReplicas: false } });
         sim.run(20_000); // For the lists of successors.
         const watch = new RingWatch(sim);
         const throttled = sortedMembers(sim).slice(3, 3 + count);

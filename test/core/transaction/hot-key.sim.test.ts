@@ -3,6 +3,7 @@ import { typeOf } from '../messaging/helpers.ts';
 import type { SimulatedPeer } from '../../../src/simulation/index.ts';
 import { anyone, bytes, grow, put } from '../scenario/helpers.ts';
 import { finish } from './helpers.ts';
+import { isLong } from '../../support/scale.ts';
 
 const PEER_COUNT = 8;
 const WRITING_MS = 10_000;
@@ -16,7 +17,7 @@ describe('a key that all peers write (simulated)', function () {
 
   for (let seed = 1; seed <= 2; seed++) {
     it(`needs fewer than four attempts for each write, and starves no peer (seed ${seed})`, () => {
-      const sim = grow(PEER_COUNT, { seed, degree: 4 });
+      const sim = grow(PEER_COUNT, { seed, degree: 4, hasCodec: isLong || seed === 1 });
       put(sim, anyone(sim), 'hot', 'first');
       let prepareCount = 0;
       sim.onSend.push((_, message) => {

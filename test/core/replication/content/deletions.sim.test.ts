@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { get, growSpread, put, settle } from '../../scenario/helpers.ts';
 import { HandmadeReplicas, itemOf, slotRecord, viewOf } from '../handmade-replicas.ts';
+import { long } from '../../../support/scale.ts';
 
 /**
  * Where deletions are forgotten a key that is not there is one that was deleted: that is true only for
@@ -10,7 +11,9 @@ describe('live keys in a slot with collected deletions', function () {
   this.timeout(60_000);
 
   for (const degree of [3, 4, 5]) {
-    it(`survive while tabs join and leave, with ${degree} replicas`, () => {
+    const test = degree === 3 ? it : long(it);
+
+    test(`survive while tabs join and leave, with ${degree} replicas`, () => {
       const replicas = { deletedMs: 2_000, repairMs: 1_000 };
       const sim = growSpread(degree, { seed: degree, degree, slotCount: 8, config: { replicas } });
       const [first] = sim.members;

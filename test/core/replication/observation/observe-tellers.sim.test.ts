@@ -4,6 +4,7 @@ import { OBSERVE_CONFIG } from '../../../../src/core/replication/observation/obs
 import type { SimulatedPeer, SimulationOptions } from '../../../../src/simulation/index.ts';
 import { growSpread, put, settle } from '../../scenario/helpers.ts';
 import { ObserveTrial } from './observe-trial.ts';
+import { isLong } from '../../../support/scale.ts';
 
 const KEYS = ['a', 'b', 'c'];
 const SLOT_COUNT = 8;
@@ -147,7 +148,7 @@ describe('an observer whose notifying owner fails or changes (simulated)', funct
   });
 
   it('uses new watch ids after a restart, so that old notifications cannot match them', () => {
-    const sim = growSpread(12, { seed: 1, slotCount: SLOT_COUNT });
+    const sim = growSpread(12, { seed: 1, slotCount: SLOT_COUNT, hasCodec: isLong });
     const ids: number[][] = [];
     sim.onSend.push((host, message) => {
       const isWish = message.type === 'route.forward' && message.trail.length === 1;

@@ -9,7 +9,7 @@ import type {
 } from '../../../../src/simulation/index.ts';
 import { OBSERVE_CONFIG } from '../../../../src/core/replication/observation/observe-contract.ts';
 import { AUTO, get, grow, put, settle } from '../../scenario/helpers.ts';
-import { long, seedsTo } from '../../../support/scale.ts';
+import { isLong, long, seedsTo } from '../../../support/scale.ts';
 import { ObserveTrial } from './observe-trial.ts';
 
 const KEYS = ['a', 'b', 'c'];
@@ -24,8 +24,13 @@ const LEASE_MS = OBSERVE_CONFIG.leaseMs + 5_000;
 
 type Tamper = NonNullable<SimulationOptions['tamper']>;
 
-/** Writes and reads at random peers, about 20 a second, until told to stop. */
-function traffic(sim: Simulation, trial: ObserveTrial, random: Random): () => void {
+/** Each client writes and reads at random peers, about 16 times a second, until told to stop. */
+function traffic(
+  sim: Simulation,
+  trial: ObserveTrial,
+  random: Random,
+  clientCount = 2,
+): () => void {
   let isOver = false;
   const act = (): void => {
     if (isOver) return;
@@ -36,8 +41,7 @@ function traffic(sim: Simulation, trial: ObserveTrial, random: Random): () => vo
     else if (host) trial.write(host, key, isDeletion, isLarge ? 3_000 : 0);
     sim.after(random.between(5, 120), act);
   };
-  act();
-  act();
+  for (let i = 0; i < clientCount; i++) act();
   return () => (isOver = true);
 }
 
@@ -82,7 +86,7 @@ function storm(seed: number, degree: number, tamper?: Tamper) {
   for (const host of observers) {
     for (const key of KEYS) trial.observe(host, key);
   }
-  const calm = traffic(sim, trial, random);
+  const calm = traffic(sim, trial, random, isLong || tamper ? 2 : 1);
   const down: SimulatedPeer[] = [];
   sim.onEvent.push((host, event) => {
     // It went with cells that nobody took: whoever has its store is to go on.
@@ -156,7 +160,9 @@ describe('observation (simulated)', function () {
   }
 
   for (const degree of [3, 4, 5]) {
-    it(`misses no change of concurrent writers while nothing fails (degree ${degree})`, () => {
+    const test = degree === 4 ? it : long(it);
+
+    test(`misses no change of concurrent writers while nothing fails (degree ${degree})`, () => {
       const sim = grow(6, { seed: degree, degree, slotCount: SLOT_COUNT });
       const trial = new ObserveTrial(sim, degree, KEYS);
       const random = sim.random.fork();
@@ -255,7 +261,7 @@ describe('observation (simulated)', function () {
 
   it('reports a gap when a key was created, deleted and collected while the observer was away', () => {
     const config = { replicas: { deletedMs: 2_000, repairMs: 1_000 } };
-    const sim = grow(6, { seed: 1, degree: 3, slotCount: SLOT_COUNT, config });
+    const sim = grow(6, { seed: 1, degree: 3, slotCount: SLOT_COUNT, config, hasCodec: isLong });
     const trial = new ObserveTrial(sim, 3, ['key']);
     const [observer, writer, other] = sim.members;
     const isForgotten = () => sim.livePeers.every(host => !host.peer?.keeper?.items.get('key'));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Tabring } from '../../../../src/index.ts';
 import { Random } from '../../../../src/simulation/world/random.ts';
-import { isLong, seedsTo } from '../../../support/scale.ts';
+import { isLong, long, seedsTo } from '../../../support/scale.ts';
 import { CONTINUING, type World, type WorldOptions } from '../../../support/world.ts';
 import {
   ACCOUNTS,
@@ -126,7 +126,9 @@ const ENDINGS = {
 describe('the last member to join, which stays', () => {
   for (const [name, { withinMs, crashShare, hasTurnover }] of Object.entries(ENDINGS)) {
     for (const seed of seedsTo(10)) {
-      it(`has a consistent and recent state after the other members ${name} (seed ${seed})`, () =>
+      const test = withinMs < 20_000 ? it : long(it);
+
+      test(`has a consistent and recent state after the other members ${name} (seed ${seed})`, () =>
         meet(
           { seed, count: 7, slotCount: 16, network: FAR, join: CONTINUING },
           async ({ world, rings, last }) => {

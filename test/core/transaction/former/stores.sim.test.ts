@@ -11,6 +11,7 @@ import {
 import { get, put, settle } from '../../scenario/helpers.ts';
 import { commit, finish, readAll } from '../helpers.ts';
 import { recordedCommits, type RecordedCommit } from './recorded-commits.ts';
+import { isLong, long } from '../../../support/scale.ts';
 
 const KEYS = ['one', 'two'];
 
@@ -67,7 +68,14 @@ function comeBack(
   coreOf?: CoreOf,
 ): boolean {
   const { degree, slotCount, atMs } = recorded.start;
-  const sim = new Simulation({ seed: moment + 1, degree, slotCount, ...(coreOf && { coreOf }) });
+  const hasCodec = isLong || how === 'all peers';
+  const sim = new Simulation({
+    seed: moment + 1,
+    degree,
+    slotCount,
+    hasCodec,
+    ...(coreOf && { coreOf }),
+  });
   sim.run(atMs); // Its clock goes on.
   let isLed = false;
   sim.onSend.push((_, message) => (isLed ||= typeOf(message) === 'transaction.lead'));
@@ -135,7 +143,9 @@ describe('the code for transactions of an earlier release', function () {
   this.timeout(120_000);
 
   for (const recorded of recordedCommits()) {
-    it(`ends them if it arrives only on request: ${recorded.start.commit}`, () => {
+    const test = recorded.start.commit === 'a commit whose manager is gone' ? it : long(it);
+
+    test(`ends them if it arrives only on request: ${recorded.start.commit}`, () => {
       const coreOf: CoreOf = (_, environment) => new LoadingPeer(environment);
       const wasLed: boolean[] = [];
       for (let moment = 0; moment < recorded.momentCount; moment += 3) {
