@@ -1,5 +1,8 @@
 import { expect, test } from 'tabring/testing/playwright';
 
+// For a shorter run: npm test -- --grep-invert @long
+const LONG = { tag: '@long' };
+
 const follow = (page, name) => page.getByRole('link', { name, exact: true }).click();
 const press = (page, name) => page.getByRole('button', { name }).click();
 const sees = (page, text) => expect(page.getByText(text)).toBeVisible();
@@ -23,7 +26,7 @@ async function addExpense(page, { title, amount, tags, photo }) {
 
 test('the life of a group, from its first expense to its deletion', async ({ net }) => {
   const ann = await open(await net.person({ name: 'Ann' }), '/');
-  const bobsPhone = await net.person({ name: 'Bob' });
+  const bobsPhone = await net.person({ name: 'Bob', serviceWorkers: 'allow' });
 
   const link = await test.step('Ann creates a group, and leaves', async () => {
     await ann.getByLabel('Name').fill('Lisbon');
@@ -186,7 +189,7 @@ test('two people work on the same entries, one of them offline', async ({ net })
   });
 });
 
-test('a pasted link opens a group, and leaving it reaches the other tab', async ({ net }) => {
+test('a pasted link opens a group, and leaving it reaches the other tab', LONG, async ({ net }) => {
   const ann = await open(await net.person({ name: 'Ann' }), '/');
   await ann.getByLabel('Name').fill('Faro');
   await ann.getByLabel('People').fill('Ann, Bob');
@@ -214,7 +217,7 @@ test('a pasted link opens a group, and leaving it reaches the other tab', async 
   expect(await bob.evaluate(() => JSON.stringify(localStorage))).not.toContain(secret);
 });
 
-test('a read-only link shows the expenses, until it is withdrawn', async ({ net }) => {
+test('a read-only link shows the expenses, until it is withdrawn', LONG, async ({ net }) => {
   const ann = await open(await net.person({ name: 'Ann' }), '/');
   await ann.getByLabel('Name').fill('Braga');
   await ann.getByLabel('People').fill('Ann, Bob');
@@ -241,26 +244,30 @@ test('a read-only link shows the expenses, until it is withdrawn', async ({ net 
   await expect(reader.getByRole('link')).toHaveText(/Braga\s+Read only\s+Ask for a new link/);
 });
 
-test("a paired phone gets the laptop's groups, and follows a changed link", async ({ net }) => {
-  const laptop = await open(await net.person({ name: 'Ann' }), '/');
-  await laptop.getByLabel('Name').fill('Evora');
-  await laptop.getByLabel('People').fill('Ann, Bob');
-  await press(laptop, 'Create group');
-  await follow(laptop, '‹ Groups');
-  await laptop.getByText('Your other devices').click();
-  await press(laptop, 'Pair another device');
-  const link = await laptop.getByRole('textbox', { name: 'Pairing link' }).inputValue();
+test(
+  "a paired phone gets the laptop's groups, and follows a changed link",
+  LONG,
+  async ({ net }) => {
+    const laptop = await open(await net.person({ name: 'Ann' }), '/');
+    await laptop.getByLabel('Name').fill('Evora');
+    await laptop.getByLabel('People').fill('Ann, Bob');
+    await press(laptop, 'Create group');
+    await follow(laptop, '‹ Groups');
+    await laptop.getByText('Your other devices').click();
+    await press(laptop, 'Pair another device');
+    const link = await laptop.getByRole('textbox', { name: 'Pairing link' }).inputValue();
 
-  const phone = await open(await net.person({ name: "Ann's phone" }), link);
-  await press(phone, 'Pair this device');
-  await follow(phone, 'Evora');
-  await expect(phone.getByRole('heading', { name: 'Evora' })).toBeVisible();
-  const formerLink = phone.url();
+    const phone = await open(await net.person({ name: "Ann's phone" }), link);
+    await press(phone, 'Pair this device');
+    await follow(phone, 'Evora');
+    await expect(phone.getByRole('heading', { name: 'Evora' })).toBeVisible();
+    const formerLink = phone.url();
 
-  await follow(laptop, 'Evora');
-  await follow(laptop, 'Share');
-  await press(laptop, 'Change the link');
-  await expect(laptop.getByLabel('Link')).not.toHaveValue(formerLink);
-  await expect(phone).toHaveURL(await laptop.getByLabel('Link').inputValue());
-  await expect(phone.getByRole('heading', { name: 'Evora' })).toBeVisible();
-});
+    await follow(laptop, 'Evora');
+    await follow(laptop, 'Share');
+    await press(laptop, 'Change the link');
+    await expect(laptop.getByLabel('Link')).not.toHaveValue(formerLink);
+    await expect(phone).toHaveURL(await laptop.getByLabel('Link').inputValue());
+    await expect(phone.getByRole('heading', { name: 'Evora' })).toBeVisible();
+  },
+);

@@ -149,7 +149,8 @@ describe('the page of the simulation', () => {
       });
     }));
 
-  it("fits into a phone's width in both colour schemes", () =>
+  // `demo-pages.test.ts` checks this page at the same width.
+  long(it)("fits into a phone's width in both colour schemes", () =>
     withPage(async tab => {
       for (const colorScheme of ['light', 'dark'] as const) {
         await tab.page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
@@ -161,5 +162,6 @@ describe('the page of the simulation', () => {
         });
         assert.equal(widths.scrollWidth, widths.clientWidth, colorScheme);
       }
-    }));
+    }),
+  );
 });

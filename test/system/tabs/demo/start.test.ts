@@ -6,7 +6,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, it } from 'node:test';
-import { long } from '../../../support/scale.ts';
+import { isLong, long } from '../../../support/scale.ts';
 import { expect } from 'chai';
 import { builtPages } from '../../../../scripts/start/built-pages.ts';
 import { readStartOptions, UsageError } from '../../../../scripts/start/start-options.ts';
@@ -18,6 +18,7 @@ import { isAlive, untilEnded, untilTrue, within } from '../../../../scripts/lab/
 const COMMAND = ['--import', 'tsx', 'scripts/start/start.ts'];
 const START_MS = 60_000;
 const END_MS = 10_000;
+const BROWSER = { prefersShell: !isLong, optimizesLate: !isLong, isStill: !isLong };
 
 /** `npm start` without npm, with what it printed. */
 interface Running {
@@ -104,7 +105,7 @@ describe('npm start', () => {
       }
       expect(await statusOf(`${url}src/index.ts`), 'no sources').to.equal(404);
       expect(await codeOf(url)).to.include('/signaling/');
-      const browser = await TabBrowser.launch(url);
+      const browser = await TabBrowser.launch(url, BROWSER);
       try {
         // The server's marks outlast this run, and the browser's storage does not.
         const tab = await browser.openTab(`/?network=${randomUUID()}`);
@@ -123,7 +124,7 @@ describe('npm start', () => {
   it('keeps a shared board, so that a new device opens it while nobody is online, and leaves nothing behind after SIGTERM', () =>
     withDemo([], async demo => {
       const { url } = demo;
-      const browser = await TabBrowser.launch(url);
+      const browser = await TabBrowser.launch(url, BROWSER);
       try {
         const author = await browser.openTab('/demo/tasks/');
         await author.page.getByRole('button', { name: 'New shared board' }).click();

@@ -12,8 +12,10 @@ const PHONE = { width: 390, height: 664 };
 
 const TIMEOUT_MS = 90_000;
 const SEAT_COUNT = 20;
+/** The seats that the tab books alone, before the races. */
+const PREBOOKED_COUNT = isLong ? 0 : SEAT_COUNT - 4;
 /** Enough to fill the theatre, and to begin again. */
-const RACE_COUNT = isLong ? 50 : SEAT_COUNT + 2;
+const RACE_COUNT = isLong ? 50 : SEAT_COUNT - PREBOOKED_COUNT + 1;
 const ONE_WINNER =
   /^(\w+ \w+) got seat (\d+), and 3 other peers were refused\. The booking committed on/m;
 
@@ -163,10 +165,15 @@ describe('the theatre of the first page', () => {
     withBuilt(['index.html'], folder =>
       withBrowser({ folder }, async browser => {
         const tab = await openFirstPage(browser, `&${BUSY_LINKS}`);
+        let expected: string[] = [];
+        for (let seat = 1; seat <= PREBOOKED_COUNT; seat++) {
+          await tab.page.locator(`#seats [aria-label="Seat ${seat}, free"]`).press('Enter');
+          expected = await bookedSeats(tab, seat);
+        }
+
         await button(tab.page, 'Add 3 peers').click();
         await untilNarrated(tab, 'run in this tab, and share the replicas');
 
-        let expected: string[] = [];
         for (let i = 0; i < RACE_COUNT; i++) {
           const [won] = await race(tab, () => tab.page.locator('#tour-write').press('Enter'));
           expected.push(won);
