@@ -44,6 +44,10 @@ export const CHROMIUM_FLAGS: readonly string[] = [
 export const ONLY_THIS_MACHINE =
   '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost, EXCLUDE *.localhost, EXCLUDE *.local';
 
+/** A test's tab lives for seconds. Optimizing code that is only warm costs it about a tenth more than it saves. */
+export const OPTIMIZE_LATE =
+  '--js-flags=--invocation-count-for-maglev=8000 --invocation-count-for-turbofan=100000';
+
 /** 170 MB on a slow line; where the download is blocked it fails within seconds. */
 const DOWNLOAD_TIMEOUT_MS = 5 * 60_000;
 /** Some 100 packages on a bare Debian. */

@@ -2,15 +2,28 @@ import { spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { CHROMIUM_FLAGS, findChromium, headlessShellOf, ONLY_THIS_MACHINE } from './chromium.ts';
+import {
+  CHROMIUM_FLAGS,
+  findChromium,
+  headlessShellOf,
+  ONLY_THIS_MACHINE,
+  OPTIMIZE_LATE,
+} from './chromium.ts';
 import { ROOT } from './root.ts';
 
 /*
  * `npm run examples`: copies the examples out of the checkout, installs the packed package and their tools from the
- * registry, and runs their tests. Needs a build. Arguments select examples by name.
+ * registry, and runs their tests. Needs a build. Arguments select examples by name, and `--long` adds the long tests.
  */
 
 const STEP_MS = 5 * 60_000;
+
+/** The arguments that leave out an example's long tests. The tests with real tabs have their features. */
+const SHORT: Readonly<Record<string, readonly string[]>> = {
+  expenses: ['--', '--grep-invert', '@long'],
+};
+
+const isLong = process.argv.includes('--long');
 
 /** Resolves to whether the command succeeded. Its output is printed at its end, because others run beside it. */
 function run(
@@ -40,7 +53,7 @@ function run(
 async function writeChromium(folder: string): Promise<string> {
   const flags = CHROMIUM_FLAGS.filter(flag => !flag.startsWith('--disable-features'));
   const chromium = await findChromium();
-  const words = [headlessShellOf(chromium) ?? chromium, ...flags, ONLY_THIS_MACHINE];
+  const words = [headlessShellOf(chromium) ?? chromium, ...flags, ONLY_THIS_MACHINE, OPTIMIZE_LATE];
   const command = words.map(word => `'${word.replaceAll("'", `'\\''`)}'`).join(' ');
   const path = join(folder, 'chromium');
   writeFileSync(path, `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 });
@@ -54,11 +67,12 @@ async function testExamples(folder: string, names: readonly string[]): Promise<s
   const copyOf = (name: string): string => join(folder, 'examples', name);
   // Installing mostly waits for the registry. Each test takes about one core, and has a port of its own.
   const areInstalled = await Promise.all(names.map(name => install(name, copyOf(name))));
-  const test = [join(ROOT, '.ci/netns'), 'npm', 'test'];
   const failed: string[] = [];
   const queue = names.entries();
   const testRest = async (): Promise<void> => {
     for (const [i, name] of queue) {
+      const shortening = isLong ? [] : (SHORT[name] ?? []);
+      const test = [join(ROOT, '.ci/netns'), 'npm', 'test', ...shortening];
       if (!areInstalled[i] || !(await run(copyOf(name), test, env))) failed.push(name);
     }
   };
@@ -73,10 +87,10 @@ function install(name: string, copy: string): Promise<boolean> {
 }
 
 const all = readdirSync(join(ROOT, 'examples')).filter(name => !name.includes('.'));
-const chosen = process.argv.slice(2);
+const chosen = process.argv.slice(2).filter(argument => argument !== '--long');
 if (chosen.some(name => !all.includes(name))) {
   console.log(
-    `npm run examples -- [NAME …]\nTests the examples with the packed package: ${all.join(', ')}.`,
+    `npm run examples -- [--long] [NAME …]\nTests the examples with the packed package: ${all.join(', ')}.`,
   );
   process.exitCode = chosen.includes('--help') ? 0 : 2;
 } else if (existsSync(join(ROOT, 'dist/browser/index.js'))) {

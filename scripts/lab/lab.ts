@@ -24,9 +24,8 @@ export interface LabOptions {
   readonly host?: string;
   /** Whether uncaught errors in pages fail the test; they do by default. */
   readonly ignorePageErrors?: boolean;
-  /** The defaults of these options for its browsers. */
-  readonly prefersShell?: boolean;
-  readonly optimizesLate?: boolean;
+  /** The defaults of its browsers. */
+  readonly browserDefaults?: BrowserOptions;
 }
 
 /** The servers and browsers of a test or benchmark with real tabs. `close` ends all of them. */
@@ -102,9 +101,8 @@ export class Lab {
 
   /** Starts a Chromium. Profile folders are removed at the end, those handed in too. */
   async launch(options: BrowserOptions = {}): Promise<TabBrowser> {
-    const { prefersShell = false, optimizesLate = false } = this.#options;
     const prefix = ++this.#launchCount > 1 ? `browser ${this.#launchCount}, ` : '';
-    const defaults = { prefersShell, optimizesLate, prefix };
+    const defaults = { ...this.#options.browserDefaults, prefix };
     const browser = await TabBrowser.launch(this.url, { ...defaults, ...options });
     this.browsers.push(browser);
     if (browser.profile !== undefined) this.#profiles.add(browser.profile);

@@ -3,9 +3,10 @@ import type { TabringError, TabringErrorCode } from '../../../src/core/kernel/er
 import type { Change, Durability } from '../../../src/core/kernel/machine.ts';
 import type { Value } from '../../../src/core/kernel/value.ts';
 import type { StoreImage } from '../../../src/runtime/store/peer-store.ts';
+import { isLong } from '../scale.ts';
 import { asMap, openedWith, put, remove, type StorePlace } from './store-place.ts';
 
-const BATCH_COUNT = 24;
+const BATCH_COUNT = isLong ? 24 : 12;
 
 /** How a page issues its writes: all at once, in bursts, or each when the one before is durable. */
 const BURSTS = { 'all at once': BATCH_COUNT, 'in bursts of five': 5, 'one by one': 1 };

@@ -5,7 +5,6 @@ import { after, before, describe, it } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { untilTrue } from '../../../scripts/lab/processes.ts';
 import { ROOT } from '../../support/runner/files.ts';
-import { isLong } from '../../support/scale.ts';
 import { Lab, type TabBrowser } from '../tabs/harness.ts';
 import { createProject } from './install-package.ts';
 import { serveProject, type ServedProject } from './served-project.ts';
@@ -112,7 +111,7 @@ describe('a task board on collections with React, StrictMode and Vite', () => {
     installed = await serveProject(project);
     lab = await Lab.start();
     const open = async (name: string): Promise<BoardTab> => {
-      browser = await lab.launch(isLong ? { profile: true } : {});
+      browser = await lab.launch({ profile: true });
       const { page } = await browser.openTab(`${installed.url}?name=${name}`);
       await page.getByRole('heading', { name: 'Tasks' }).waitFor(PATIENCE);
       return new BoardTab(page);

@@ -13,7 +13,7 @@ import { builtSignaling, temporaryFolder } from '../../support/runner/built.ts';
 import { withLab, type Lab, type Tab, type TabBrowser } from '../tabs/harness.ts';
 import { blockOf, folderFor, replaced } from './documented.ts';
 import { needs } from './loopback.ts';
-import { FOR_SELF_SIGNED, trustingContext } from './self-signed.ts';
+import { FOR_SELF_SIGNED, TRUSTING } from './self-signed.ts';
 
 const GUIDE = 'docs/operate/deployment.md';
 export const DATABASE = 'postgres://tabring:PASSWORD@db.example.org/tabring';
@@ -83,7 +83,7 @@ export class Deployment {
   async device(url: string, script?: string | (() => void)): Promise<Tab> {
     this.#browser ??= this.#lab.launch(FOR_SELF_SIGNED);
     const browser = await this.#browser;
-    const context = await trustingContext(browser);
+    const context = await browser.newContext(TRUSTING);
     if (script !== undefined) await context.addInitScript(script);
     return browser.openTab(url, context);
   }

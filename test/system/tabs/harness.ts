@@ -1,6 +1,7 @@
 import * as lab from '../../../scripts/lab/lab.ts';
 import { reportLogsOfFailures } from '../../support/failure-logs.ts';
 import { builtPages, builtSignaling } from '../../support/runner/built.ts';
+import { isLong } from '../../support/scale.ts';
 
 export { Tab, TabBrowser, type BrowserOptions } from '../../../scripts/lab/lab.ts';
 
@@ -10,7 +11,14 @@ const [, script = ''] = process.argv;
 if (/\.test\.\w+$/.test(script)) reportLogsOfFailures();
 
 /** How a page ends, waits in a dialog or comes back depends on the parts of the browser that the shell lacks. */
-const prefersShell = !/[\\/]lifecycle[\\/][^\\/]+$/.test(script);
+const needsFullBrowser = /[\\/]lifecycle[\\/][^\\/]+$/.test(script);
+
+/** The cheapest browser that a test can use. With `--long` it is the full one, and pages animate. */
+export const BROWSER_DEFAULTS: lab.BrowserOptions = {
+  prefersShell: !isLong && !needsFullBrowser,
+  optimizesLate: true,
+  isStill: !isLong,
+};
 
 /**
  * Without `folder`, tabs are served the project's built pages: `/index.html` is the demo, and
@@ -21,7 +29,7 @@ export type LabOptions = Partial<lab.LabOptions>;
 async function withPages(options: LabOptions): Promise<lab.LabOptions> {
   const folder = options.folder ?? (await builtPages());
   const signalingScript = await builtSignaling();
-  return { prefersShell, optimizesLate: true, ...options, folder, signalingScript };
+  return { browserDefaults: BROWSER_DEFAULTS, ...options, folder, signalingScript };
 }
 
 export type Lab = lab.Lab;

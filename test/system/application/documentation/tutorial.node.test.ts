@@ -11,9 +11,9 @@ import { Deferred } from '../../../../src/runtime/wait.ts';
 import { SignalingProcess } from '../../../../src/testing/signaling-process.ts';
 import { blocksOf, read } from '../../../project/documentation/pages.ts';
 import { DIST } from '../../../support/runner/package.ts';
-import { isLong, long } from '../../../support/scale.ts';
+import { long } from '../../../support/scale.ts';
 import { blockOf, replaced } from '../../servers/documented.ts';
-import { FOR_SELF_SIGNED, trustingContext } from '../../servers/self-signed.ts';
+import { FOR_SELF_SIGNED, TRUSTING } from '../../servers/self-signed.ts';
 import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../../tabs/harness.ts';
 import { createProject } from '../install-package.ts';
 import { startVite } from '../served-project.ts';
@@ -147,7 +147,7 @@ describe('the tutorial', () => {
   }
 
   const openElsewhere = async (url: string): Promise<Tab> =>
-    browser.openTab(url, await trustingContext(browser));
+    browser.openTab(url, await browser.newContext(TRUSTING));
 
   it('shares a list between tabs, between browsers, and over https', async () => {
     write('index.html', html);
@@ -162,9 +162,7 @@ describe('the tutorial', () => {
       await Promise.all([first.close(), second.close()]);
     });
 
-    // The test of invitations also joins browsers over https.
-    const configs = isLong ? [proxy, https] : [proxy];
-    for (const [index, config] of configs.entries()) {
+    for (const [index, config] of [proxy, https].entries()) {
       // Each round has new browsers, which would wait for the data of the round before.
       const element = replaced(withSignaling, /network="/g, `network="${index}-`);
       write('index.html', replaced(html, /<tab-ring.*/g, element));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Collection } from '../../../../src/services/collections/index.ts';
-import { isLong, long } from '../../../support/scale.ts';
+import { long } from '../../../support/scale.ts';
 import { OLD, withRelease } from '../../releases/page.ts';
 import type { Tab } from '../harness.ts';
 import type {} from '../pages/collections.ts';
@@ -12,9 +12,6 @@ import { suspend } from '../suspend.ts';
 
 const RELEASED = `${OLD}?wait`;
 const TODAY = '/test/system/tabs/pages/collections.html';
-
-/** A profile needs the full browser. Tabs share their databases and locks without one too. */
-const BROWSER = isLong ? ({ profile: true } as const) : {};
 
 declare const notes: Collection<{ id: string }>;
 
@@ -90,7 +87,7 @@ describe('in one browser', { concurrency: 2 }, () => {
   }
 
   it('today’s tab has the data of an open tab of the last release while the server is down', () =>
-    withRelease('20463286', { ...BROWSER, signaling: true }, async (browser, lab) => {
+    withRelease('20463286', { profile: true, signaling: true }, async (browser, lab) => {
       const query = withServer(lab);
       const first = await openJoined(browser, `${OLD}?${new URLSearchParams(query)}`);
       await put(first, 'note', 'of the first');
@@ -115,7 +112,7 @@ describe('in one browser', { concurrency: 2 }, () => {
     ],
   ] as const) {
     it(title, () =>
-      withRelease('20463286', BROWSER, async browser => {
+      withRelease('20463286', { profile: true }, async browser => {
         const open = async (path: string): Promise<Tab> => {
           const tab = await browser.openTab(path);
           await tab.evaluate(openNotes);

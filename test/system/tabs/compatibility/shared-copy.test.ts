@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Collection } from '../../../../src/services/collections/index.ts';
-import { isLong } from '../../../support/scale.ts';
 import { OLD, withRelease } from '../../releases/page.ts';
 import type { Tab } from '../harness.ts';
 import type {} from '../pages/collections.ts';
@@ -9,9 +8,6 @@ import type {} from '../pages/collections.ts';
 /* Goal: a tab of the last release shares an offline copy and an outbox with today's. */
 
 const TODAY = '/test/system/tabs/pages/as-released.html';
-
-/** A profile needs the full browser. Tabs share their databases and locks without one too. */
-const BROWSER = isLong ? ({ profile: true } as const) : {};
 
 declare const notes: Collection<{ id: string }>;
 declare const drawings: string[];
@@ -49,7 +45,7 @@ const untilShown = (tab: Tab, ids: string): Promise<unknown> =>
 
 describe('an open tab of the last release', () => {
   it('misses no row and loses no edit beside today’s, and reads the copy that today’s has written alone', () =>
-    withRelease('20463286', BROWSER, async browser => {
+    withRelease('20463286', { profile: true }, async browser => {
       const open = async (path: string): Promise<Tab> => {
         const tab = await browser.openTab(path);
         await tab.evaluate(openNotes);

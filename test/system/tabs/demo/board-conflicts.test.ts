@@ -2,22 +2,16 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import type { BrowserContext, Locator } from 'playwright-core';
+import type { Locator } from 'playwright-core';
 import { ROOT } from '../../../support/runner/files.ts';
-import { isLong } from '../../../support/scale.ts';
 import { assertAccessible } from '../accessible.ts';
 import { NO_GRACE, withBrowser, withLab, type Lab, type Tab, type TabBrowser } from '../harness.ts';
 import { withServer } from '../rings.ts';
 
 type Lists = Readonly<Record<'To do' | 'Doing' | 'Done', readonly string[]>>;
 
-type Person = { arrive(): Promise<Tab>; leave(): Promise<void> };
-
-const boardOf = (lab: Lab): string =>
-  `/demo/tasks/?${new URLSearchParams({ ...withServer(lab), empty: '' })}`;
-
 /** A person with a profile on disk, whose browser runs only during a visit. */
-class PersonWithProfile implements Person {
+class Person {
   readonly #lab: Lab;
   #browser: TabBrowser | undefined;
 
@@ -27,44 +21,13 @@ class PersonWithProfile implements Person {
 
   async arrive(): Promise<Tab> {
     this.#browser = await this.#lab.launch({ profile: this.#browser?.profile ?? true });
-    return this.#browser.openTab(boardOf(this.#lab));
+    const query = new URLSearchParams({ ...withServer(this.#lab), empty: '' });
+    return this.#browser.openTab(`/demo/tasks/?${query}`);
   }
 
   async leave(): Promise<void> {
     await this.#browser?.close();
   }
-}
-
-/** A person whose storage is a context of a running browser. A visit ends without a goodbye, which would hand the replicas over. */
-class PersonWithContext implements Person {
-  readonly #browser: TabBrowser;
-  readonly #path: string;
-  #context: BrowserContext | undefined;
-  #tab: Tab | undefined;
-
-  constructor(browser: TabBrowser, path: string) {
-    this.#browser = browser;
-    this.#path = path;
-  }
-
-  async arrive(): Promise<Tab> {
-    this.#context ??= await this.#browser.newContext();
-    this.#tab = await this.#browser.openTab(this.#path, this.#context);
-    return this.#tab;
-  }
-
-  async leave(): Promise<void> {
-    await this.#tab?.kill();
-  }
-}
-
-/** Only the long form starts a browser for each visit. */
-async function twoPeople(lab: Lab): Promise<[Person, Person]> {
-  if (isLong) return [new PersonWithProfile(lab), new PersonWithProfile(lab)];
-
-  const browser = await lab.launch();
-  const path = boardOf(lab);
-  return [new PersonWithContext(browser, path), new PersonWithContext(browser, path)];
 }
 
 function card({ page }: Tab, title: string): Locator {
@@ -126,7 +89,7 @@ async function continueAlone({ page }: Tab): Promise<void> {
 describe('two people who edit the task board on different days', () => {
   it('both see the combined card when they meet, and one resolves the conflict', () =>
     withLab(NO_GRACE, async lab => {
-      const [ann, bob] = await twoPeople(lab);
+      const [ann, bob] = [new Person(lab), new Person(lab)];
 
       const first = await ann.arrive();
       await addCardsAtOnce(first, 'To do', ['Paint', 'Sweep', 'Cook']);

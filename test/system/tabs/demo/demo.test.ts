@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
-import { isLong, long } from '../../../support/scale.ts';
+import { long } from '../../../support/scale.ts';
 import type { Locator } from 'playwright-core';
 import { button } from '../controls.ts';
 import { withBrowser, type Tab, type TabBrowser } from '../harness.ts';
@@ -109,7 +109,7 @@ async function tabToRing(tab: Tab): Promise<string> {
 
 describe('the demo, without a server', () => {
   it('carries a value from the form of one tab to that of another, and shows its replicas', () =>
-    withBrowser({ isStill: !isLong }, async browser => {
+    withBrowser({}, async browser => {
       const first = await openDemo(browser, 1);
       const second = await openDemo(browser, 2);
       await untilShown(first, 2);
@@ -188,7 +188,7 @@ describe('the demo, without a server', () => {
   );
 
   it('shows the transport of its links, and is used with the keyboard: Tab leads to the ring, arrows go round it, Enter chooses', () =>
-    withBrowser({ isStill: !isLong }, async browser => {
+    withBrowser({}, async browser => {
       // On a busy machine the default, `fallback`, may choose a local link.
       const tab = await openDemo(browser, 1, '&links=never');
       for (const count of [2, 3]) await openDemo(browser, count, '&links=never');

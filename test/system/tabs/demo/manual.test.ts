@@ -5,9 +5,8 @@ import { describe, it } from 'node:test';
 import { serveFolder } from '../../../../scripts/lab/web-server.ts';
 import { MANUAL } from '../../../project/documentation/pages.ts';
 import { DIST } from '../../../support/runner/package.ts';
-import { isLong } from '../../../support/scale.ts';
 import { assertAccessible, LAPTOP } from '../accessible.ts';
-import { TabBrowser } from '../harness.ts';
+import { BROWSER_DEFAULTS, TabBrowser } from '../harness.ts';
 
 const SITE = join(DIST, 'manual');
 const skip = !existsSync(SITE) && 'needs "npm run manual"';
@@ -81,7 +80,7 @@ describe('the documentation site', { skip }, () => {
 
   it('finds a term in the reference, passes axe-core, and contacts no other host', async () => {
     const server = await serveFolder(DIST, '127.0.0.1');
-    const browser = await TabBrowser.launch(server.url, { prefersShell: !isLong });
+    const browser = await TabBrowser.launch(server.url, BROWSER_DEFAULTS);
     try {
       const requests: string[] = [];
       browser.context.on('request', request => void requests.push(request.url()));

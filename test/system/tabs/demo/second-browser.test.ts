@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { BrowserContext, Locator, Page } from 'playwright-core';
+import type { Locator, Page } from 'playwright-core';
 import type {} from '../../../../src/elements/index.ts';
-import { isLong, long } from '../../../support/scale.ts';
+import { long } from '../../../support/scale.ts';
 import { assertAccessible } from '../accessible.ts';
 import { button } from '../controls.ts';
-import { NO_GRACE, withLab, type Lab, type Tab } from '../harness.ts';
+import { NO_GRACE, withLab, type Lab } from '../harness.ts';
 import { withServer } from '../rings.ts';
 
 const PHONE = { width: 390, height: 844 };
@@ -19,9 +19,9 @@ async function returnAlone(
   path: string,
   use: (page: Page) => Promise<void>,
 ): Promise<Page> {
-  const browser = await lab.launch({ isStill: !isLong });
+  const browser = await lab.launch();
   const address = `${path}?${new URLSearchParams(withServer(lab))}`;
-  const [own, other] = [browser.context, await browser.newContext()];
+  const [own, other] = [await browser.newContext(), await browser.newContext()];
   const first = await browser.openTab(address, own);
   await use(first.page);
   const second = await browser.openTab(address, other);
@@ -80,26 +80,20 @@ describe('a visitor whose second browser has closed last', () => {
 describe('a new browser that comes while the first is away', () => {
   it('confirms no seat twice, and starts a room for all pages by keyboard on a phone', () =>
     withLab(NO_GRACE, async lab => {
-      const browser = await lab.launch();
+      const browser = await lab.launch({ isStill: true });
       const query = `?${new URLSearchParams(withServer(lab))}`;
       const [ann, bob] = [await browser.newContext(), await browser.newContext()];
-      const open = async (address: string, context: BrowserContext): Promise<Tab> => {
-        const tab = await browser.openTab(address, context);
-        // Animations cost processor time.
-        if (!isLong) await tab.page.emulateMedia({ reducedMotion: 'reduce' });
-        return tab;
-      };
       const seat = (page: Page, name: string): Locator =>
         page.getByRole('button', { name: `Seat ${name}` });
 
-      const first = await open(`/${query}`, ann);
+      const first = await browser.openTab(`/${query}`, ann);
       await seat(first.page, '7, free').click();
       await first.page.getByText('Seat 7 is yours').waitFor();
       const booked = `7, booked by ${await first.page.locator('#own-name').textContent()}`;
       await first.close();
 
       // The buttons are marked as unavailable, and answer all the same.
-      const { page: waiting } = await open(`/${query}`, bob);
+      const { page: waiting } = await browser.openTab(`/${query}`, bob);
       await waiting.locator('#room').getByText(WAITS).waitFor();
       for (const [control, refusal] of [
         [seat(waiting, '7, not known yet'), 'Seat 7 was not booked.'],
@@ -111,7 +105,7 @@ describe('a new browser that comes while the first is away', () => {
         await waiting.getByText(`${refusal} ${WAITS}`).waitFor();
       }
 
-      const phone = await open(`/${query}`, bob);
+      const phone = await browser.openTab(`/${query}`, bob);
       const { page } = phone;
       await page.setViewportSize(PHONE);
       await offerOf(page).waitFor();
@@ -127,7 +121,7 @@ describe('a new browser that comes while the first is away', () => {
       await button(page, 'Invite another device').press('Enter');
       const invitation = await page.getByRole('textbox', { name: 'Link' }).inputValue();
       await page.keyboard.press('Escape');
-      const invited = await open(invitation, ann);
+      const invited = await browser.openTab(invitation, ann);
       await seat(invited.page, '8, booked').waitFor();
       await invited.close();
 
@@ -136,7 +130,7 @@ describe('a new browser that comes while the first is away', () => {
       await page.locator('#network', { hasText: `tasks-${room}` }).waitFor();
       await phone.close();
 
-      const { page: back } = await open(`/${query}`, ann);
+      const { page: back } = await browser.openTab(`/${query}`, ann);
       await seat(back, '8, free').waitFor();
       await seat(waiting, booked).click();
       await waiting.getByText('Refused: seat 7 is taken.').waitFor();

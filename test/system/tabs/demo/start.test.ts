@@ -6,19 +6,18 @@ import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, it } from 'node:test';
-import { isLong, long } from '../../../support/scale.ts';
+import { long } from '../../../support/scale.ts';
 import { expect } from 'chai';
 import { builtPages } from '../../../../scripts/start/built-pages.ts';
 import { readStartOptions, UsageError } from '../../../../scripts/start/start-options.ts';
 import type {} from '../../../../src/elements/index.ts';
 import { ROOT } from '../../../support/runner/files.ts';
-import { TabBrowser } from '../harness.ts';
+import { BROWSER_DEFAULTS, TabBrowser } from '../harness.ts';
 import { isAlive, untilEnded, untilTrue, within } from '../../../../scripts/lab/processes.ts';
 
 const COMMAND = ['--import', 'tsx', 'scripts/start/start.ts'];
 const START_MS = 60_000;
 const END_MS = 10_000;
-const BROWSER = { prefersShell: !isLong, optimizesLate: !isLong, isStill: !isLong };
 
 /** `npm start` without npm, with what it printed. */
 interface Running {
@@ -105,7 +104,7 @@ describe('npm start', () => {
       }
       expect(await statusOf(`${url}src/index.ts`), 'no sources').to.equal(404);
       expect(await codeOf(url)).to.include('/signaling/');
-      const browser = await TabBrowser.launch(url, BROWSER);
+      const browser = await TabBrowser.launch(url, BROWSER_DEFAULTS);
       try {
         // The server's marks outlast this run, and the browser's storage does not.
         const tab = await browser.openTab(`/?network=${randomUUID()}`);
@@ -124,7 +123,7 @@ describe('npm start', () => {
   it('keeps a shared board, so that a new device opens it while nobody is online, and leaves nothing behind after SIGTERM', () =>
     withDemo([], async demo => {
       const { url } = demo;
-      const browser = await TabBrowser.launch(url, BROWSER);
+      const browser = await TabBrowser.launch(url, BROWSER_DEFAULTS);
       try {
         const author = await browser.openTab('/demo/tasks/');
         await author.page.getByRole('button', { name: 'New shared board' }).click();

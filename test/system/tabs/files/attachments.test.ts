@@ -50,8 +50,7 @@ describe('an attachment in real browsers', () => {
   });
 
   async function open() {
-    // Without a profile the files are in memory, which matters only at the full size.
-    const browser = await lab.launch(isLong ? { profile: true } : {});
+    const browser = await lab.launch({ profile: true });
     const { page } = await browser.openTab('/test/system/tabs/pages/attachments.html');
     const call = async <Name extends keyof AttachmentsPage>(
       name: Name,
