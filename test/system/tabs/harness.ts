@@ -1,3 +1,4 @@
+import type { BrowserContext } from 'playwright-core';
 import * as lab from '../../../scripts/lab/lab.ts';
 import { reportLogsOfFailures } from '../../support/failure-logs.ts';
 import { builtPages, builtSignaling } from '../../support/runner/built.ts';
@@ -52,6 +53,15 @@ export function withBrowser<T>(
   test: BrowserTest<T>,
 ): Promise<T> {
   return withLab(options, async started => test(await started.launch(options), started));
+}
+
+/** Runs a test in a new context of a browser that several tests share. */
+export async function withContext(
+  browser: lab.TabBrowser,
+  test: (context: BrowserContext) => Promise<void>,
+): Promise<void> {
+  await using context = await browser.newContext();
+  await test(context);
 }
 
 /** A signaling server that names a founder at once, and does not wait for former members. */

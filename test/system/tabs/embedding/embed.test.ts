@@ -3,11 +3,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import type { BrowserContext } from 'playwright-core';
 import type * as Elements from '../../../../src/elements/index.ts';
 import { buildPackage, DIST } from '../../../support/runner/package.ts';
 import { temporaryFolder } from '../../../support/runner/built.ts';
-import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../harness.ts';
+import { Lab, NO_GRACE, withContext, type Tab, type TabBrowser } from '../harness.ts';
 import { untilShown } from '../rings.ts';
 
 /** The page of docs/reference/elements.md: nothing but the one file and two elements. */
@@ -71,14 +70,8 @@ describe('the built elements', () => {
   });
   after(() => lab.close());
 
-  /** Runs a test in a new context of the shared browser. */
-  async function withContext(test: (context: BrowserContext) => Promise<void>): Promise<void> {
-    await using context = await browser.newContext();
-    await test(context);
-  }
-
   it('count the open tabs of two browsers, one of which runs the peer of a closed tab', () =>
-    withContext(async context => {
+    withContext(browser, async context => {
       await using elsewhere = await browser.newContext();
       const path = `/shared.html?${lab.signaling.url}`;
       const holder = await browser.openTab(path, context);
@@ -94,7 +87,7 @@ describe('the built elements', () => {
     }));
 
   it('make a ring out of one script and two elements, on a static host', () =>
-    withContext(async context => {
+    withContext(browser, async context => {
       const first = await browser.openTab('/page.html', context);
       await untilShown(first, 1);
       const second = await browser.openTab('/page.html', context);
@@ -119,7 +112,7 @@ describe('the built elements', () => {
     }));
 
   it('may come twice in one page: both copies work, with one set of elements', () =>
-    withContext(async context => {
+    withContext(browser, async context => {
       const tab = await browser.openTab('/twice.html', context);
       await tab.waitFor(() => 'first' in window && 'second' in window, { what: 'both are loaded' });
       const found = await tab.evaluate(async () => {
@@ -144,7 +137,7 @@ describe('the built elements', () => {
     }));
 
   it('work on a page opened from disk that has them inside itself', () =>
-    withContext(async context => {
+    withContext(browser, async context => {
       const folder = temporaryFolder();
       writeFileSync(join(folder, 'page.html'), '<tab-ring network="disk"></tab-ring>');
       const tabs = await browser.openTabs(
@@ -159,7 +152,7 @@ describe('the built elements', () => {
     }));
 
   it('say why they keep nothing in a sandboxed frame', () =>
-    withContext(async context => {
+    withContext(browser, async context => {
       const tab = await browser.openTab('/frame.html', context);
       const frame = tab.page.frames()[1]!;
       await frame.addScriptTag({ path: FILE, type: 'module' });

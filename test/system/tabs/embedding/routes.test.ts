@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
 import { BLOCKS } from '../../../project/documentation/pages.ts';
-import { Lab, type Tab, type TabBrowser } from '../harness.ts';
+import { Lab, withContext, type Tab, type TabBrowser } from '../harness.ts';
 import type { Routes } from '../pages/routes.ts';
 
 const PAGE = '/test/system/tabs/pages/routes.html';
@@ -15,12 +15,6 @@ before(async () => {
   browser = await lab.launch();
 });
 after(() => lab.close());
-
-/** Runs a test in a new context of the shared browser. */
-async function withContext(test: (context: BrowserContext) => Promise<void>): Promise<void> {
-  await using context = await browser.newContext();
-  await test(context);
-}
 
 function go(tab: Tab, route: Parameters<Routes['go']>[0]): Promise<void> {
   return tab.evaluate(given => window.routes.go(given), route);
@@ -45,7 +39,7 @@ async function openList(context: BrowserContext): Promise<Tab> {
 
 describe('a React page with routes', () => {
   it('drops the rows at a logout in another tab, and no open tab joins again before it is reloaded', () =>
-    withContext(async context => {
+    withContext(browser, async context => {
       const list = await openList(context);
       const neverJoined = await browser.openTab(PAGE, context);
       const settings = await browser.openTab(PAGE, context);
@@ -71,7 +65,7 @@ describe('a React page with routes', () => {
     }));
 
   it('goes on when a route returns from <Activity> after its ring has closed', () =>
-    withContext(async context => {
+    withContext(browser, async context => {
       const tab = await openList(context);
       await go(tab, { mode: 'hidden' });
       await tab.waitFor(() => window.routes.ring!.status === 'left');
@@ -84,7 +78,7 @@ describe('a React page with routes', () => {
     }));
 
   it('searches in a tunnel, says why other code is missing, and loads that code afterwards', () =>
-    withContext(async context => {
+    withContext(browser, async context => {
       const fetched = context.waitForEvent('request', request =>
         request.url().includes('/search-index-'),
       );
@@ -111,7 +105,7 @@ describe('a React page with routes', () => {
     }));
 
   it("starts with the manual's code in an app's own browser, which has no service workers", () =>
-    withContext(async context => {
+    withContext(browser, async context => {
       await context.addInitScript('delete Navigator.prototype.serviceWorker');
       const { page } = await browser.openTab(PAGE, context);
       const blocks = BLOCKS.filter(({ code }) => code.includes('navigator.serviceWorker'));

@@ -4,7 +4,7 @@ import { Deferred } from '../../../../src/runtime/wait.ts';
 import { sleep } from '../../../support/promises.ts';
 import { long } from '../../../support/scale.ts';
 import type { BrowserContext, Request, Route } from 'playwright-core';
-import { Lab, withBrowser, type TabBrowser } from '../harness.ts';
+import { Lab, withBrowser, withContext, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/collections.ts';
 import { get, openPeer, put, ringPath, untilPerfect, withServer } from '../rings.ts';
 
@@ -38,15 +38,9 @@ before(async () => {
 });
 after(() => lab.close());
 
-/** Runs a test in a new context of the shared browser. */
-async function withContext(test: (context: BrowserContext) => Promise<void>): Promise<void> {
-  await using context = await browser.newContext();
-  await test(context);
-}
-
 describe('parts of the library that the first tab loads after it has joined', () => {
   it('delay neither the join nor a write, and are there when the server is gone', () =>
-    withContext(async context => {
+    withContext(browser, async context => {
       const served = new Deferred<void>();
       for (const part of LATE_PARTS) {
         await onPart(context, part, route => served.reached.then(() => route.continue()));
@@ -65,7 +59,7 @@ describe('parts of the library that the first tab loads after it has joined', ()
     }));
 
   it('are reported as a problem if they are missing', () =>
-    withContext(async context => {
+    withContext(browser, async context => {
       await onPart(context, 'upkeep', route => route.fulfill({ status: 404 }));
       const tab = await browser.openTab(ringPath({ wait: '' }), context);
       const message = await tab.evaluate(async () => {
@@ -80,7 +74,7 @@ describe('parts of the library that the first tab loads after it has joined', ()
 
 describe('parts of the library that are loaded while a page joins', () => {
   it('are missed with a clear error', () =>
-    withContext(async context => {
+    withContext(browser, async context => {
       const loaded = Promise.all(PARTS.map(part => untilLoaded(context, part)));
       await openPeer(browser, withServer(lab), context); // The first tab needs no link to join.
       await loaded;
@@ -160,7 +154,7 @@ describe('parts of the library that a page with collections loads', () => {
     ['ring-backend', false],
   ] as const) {
     it(`are missed with a clear error: ${part}`, () =>
-      withContext(async context => {
+      withContext(browser, async context => {
         await onPart(context, part, route => route.fulfill({ status: 404 }));
         const tab = await browser.openTab(PAGE, context);
         const message = await tab.evaluate(async isOffline => {

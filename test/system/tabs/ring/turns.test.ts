@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { long } from '../../../support/scale.ts';
 import { withLab, type Tab } from '../harness.ts';
 import { get, openPeer, untilPerfect, withServer } from '../rings.ts';
 
@@ -24,8 +23,7 @@ function incrementUntilStopped(tab: Tab): Promise<number[]> {
 }
 
 describe('transactions on a busy key', () => {
-  // test/core/transaction/turns.sim.test.ts has both guarantees.
-  long(it)('all commit, a long one too, and no number is given twice', () =>
+  it('all commit, a long one too, and no number is given twice', () =>
     withLab({ signaling: true }, async lab => {
       const options = { ...withServer(lab), role: 'member' };
       const browser = await lab.launch();
@@ -37,7 +35,7 @@ describe('transactions on a busy key', () => {
       const [slow, ...busy] = tabs as [Tab, ...Tab[]];
       const loops = Promise.all(busy.map(incrementUntilStopped));
       await slow.waitFor(async () => ((await window.ring!.get<number>('count')) ?? 0) > 20);
-      const slowest = await slow.evaluate(async () => {
+      const long = await slow.evaluate(async () => {
         const result = await window.ring!.transaction(async tx => {
           const count = (await tx.get<number>('count'))! + 1;
           await new Promise(resolve => setTimeout(resolve, 1_500));
@@ -47,13 +45,12 @@ describe('transactions on a busy key', () => {
         await window.ring!.put('stop', true);
         return result;
       });
-      assert.ok(slowest.conflictCount > 0, 'the long transaction has met no rival');
-      const numbers = [slowest.count, ...(await loops).flat()].sort((a, b) => a - b);
+      assert.ok(long.conflictCount > 0, 'the long transaction has met no rival');
+      const numbers = [long.count, ...(await loops).flat()].sort((a, b) => a - b);
       assert.deepEqual(
         numbers,
         numbers.map((_, i) => i + 1),
       );
       assert.equal(await get(slow, 'count'), numbers.length);
-    }),
-  );
+    }));
 });
