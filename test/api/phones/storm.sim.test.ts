@@ -6,7 +6,7 @@ import { checkSerializability } from '../../simulation/checkers/serializability.
 import { Random, type LockOptions } from '../../../src/simulation/index.ts';
 import type { ListOp, ListTransaction } from '../../simulation/checkers/list-history.ts';
 import { degreeOf, SIX_REPLICAS_SEED } from '../../support/degree.ts';
-import { isLong } from '../../support/scale.ts';
+import { isLong, long } from '../../support/scale.ts';
 import { Room } from './room.ts';
 
 const KEYS = ['a', 'b', 'c'];
@@ -77,7 +77,11 @@ async function runStorm(seed: number): Promise<void> {
 describe('phones that lock at any moment', () => {
   const seeds = Array.from({ length: isLong ? 100 : 5 }, (_, i) => i + 1);
   for (const seed of [...seeds, SIX_REPLICAS_SEED]) {
-    it(`keep transactions strictly serializable, and all can write afterwards (seed ${seed})`, () =>
-      runStorm(seed));
+    // The later seeds have the same faults: 3 with a vault, 4 with two phones, and 5 with two tabs in one phone.
+    const declare = seed <= 2 ? long(it) : it;
+    declare(
+      `keep transactions strictly serializable, and all can write afterwards (seed ${seed})`,
+      () => runStorm(seed),
+    );
   }
 });

@@ -34,11 +34,12 @@ describe('the compaction of Yjs documents', () => {
   }
 
   // One transaction can rewrite the first document, but not the second.
-  for (const [declare, mebibytes, editCount] of [
-    [it, 1.5, 5],
-    [long(it), 5, 130],
+  // In provider.test.ts, "the gateway compacts the rows" also bounds the rows, and shares more than 1 MiB.
+  for (const [mebibytes, editCount] of [
+    [1.5, 5],
+    [5, 130],
   ] as const) {
-    declare(
+    long(it)(
       `stores a document of ${mebibytes} MiB, and bounds the number of its rows`,
       withWriters(async (writers, home) => {
         const ann = await writers.synced(home);

@@ -10,7 +10,7 @@ import {
 } from '../../../src/runtime/link/framing.ts';
 import { MESSAGE_BYTES_MAX } from '../../../src/runtime/link/link.ts';
 import { expectMessages, filled } from '../../support/conformance/link.ts';
-import { isLong } from '../../support/scale.ts';
+import { isLong, long } from '../../support/scale.ts';
 
 function takeAll(reassembler: Reassembler, frames: readonly Uint8Array[]): Uint8Array[] {
   return frames.map(frame => reassembler.take(frame)).filter(message => message !== null);
@@ -78,21 +78,25 @@ describe('framing', () => {
     );
   });
 
-  it('lets the good messages through whatever else arrives between them (fuzzed)', async () => {
-    let droppedCount = 0;
-    await fc.assert(
-      fc.property(fc.array(garbage, { maxLength: 20 }), size, (frames, bytes) => {
-        const reassembler = new Reassembler();
-        for (const one of frames) reassembler.take(one);
-        // A number that the garbage does not use: nothing of it can be taken for this message's.
-        const got = takeAll(reassembler, cutIntoFrames(filled(bytes, 5), 9));
-        expectMessages(got, [filled(bytes, 5)]);
-        droppedCount += reassembler.malformedCount;
-      }),
-      { numRuns: isLong ? 500 : 250, seed: 1 },
-    );
-    expect(droppedCount, 'too mild a test').to.be.above(1_000);
-  });
+  // The tests "drops and counts …" send a good message after each kind of bad frame.
+  long(it)(
+    'lets the good messages through whatever else arrives between them (fuzzed)',
+    async () => {
+      let droppedCount = 0;
+      await fc.assert(
+        fc.property(fc.array(garbage, { maxLength: 20 }), size, (frames, bytes) => {
+          const reassembler = new Reassembler();
+          for (const one of frames) reassembler.take(one);
+          // A number that the garbage does not use: nothing of it can be taken for this message's.
+          const got = takeAll(reassembler, cutIntoFrames(filled(bytes, 5), 9));
+          expectMessages(got, [filled(bytes, 5)]);
+          droppedCount += reassembler.malformedCount;
+        }),
+        { numRuns: isLong ? 500 : 250, seed: 1 },
+      );
+      expect(droppedCount, 'too mild a test').to.be.above(1_000);
+    },
+  );
 
   it('keeps a message under way when single bad frames come in between (fuzzed)', async () => {
     await fc.assert(

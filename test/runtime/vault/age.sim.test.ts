@@ -6,6 +6,7 @@ import { RingCopy } from '../../../src/services/collections/local/offline/copy/r
 import { Sender } from '../../../src/services/collections/local/offline/outbox/sender.ts';
 import { WaitingRoom } from '../../../src/services/collections/local/offline/waiting-room.ts';
 import { openFiles } from '../../../src/services/files/index.ts';
+import { long } from '../../support/scale.ts';
 import { restoredStubs } from '../../support/stubs.ts';
 import type { Book } from './group-life/book.ts';
 import { DAY_MS, Group, type Tab } from './group-life/group.ts';
@@ -154,7 +155,8 @@ describe('a vault with visits of ten seconds', () => {
   );
 
   for (const dayCount of [10, 200]) {
-    it(
+    const declare = dayCount === 200 ? it : long(it);
+    declare(
       `commits a pending edit with its photo, which others have collected in ${dayCount} days`,
       inGroup(async group => {
         const [{ sim, log }, ann, bob] = [group, group.addTab('Ann'), group.addTab('Bob')];

@@ -233,7 +233,8 @@ describe('idle tabs (simulated)', () => {
   );
 
   for (const at of sample([0, 2, 1, 3, 4])) {
-    it(
+    const declare = at === 0 ? it : long(it);
+    declare(
       `notice a crash during rest as soon as awake tabs do, once a call waits (tab ${at} of 6)`,
       inHome(async home => {
         const rings = await restingTabs(home, 6);

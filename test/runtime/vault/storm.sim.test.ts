@@ -37,8 +37,9 @@ describe('transactions with a vault under faults', () => {
     });
   }
 
+  // rest.sim.test.ts has scripted crashes, cuts and sleeps during rest.
   for (const seed of seedsTo(4)) {
-    it(`are strictly serializable with faults during rest (seed ${seed})`, async () => {
+    long(it)(`are strictly serializable with faults during rest (seed ${seed})`, async () => {
       const { violations, counts } = await runWithQuietSpells(seed);
       expect(violations).to.eql([]);
       expect(counts['committed']).to.be.above(10);

@@ -4,6 +4,7 @@ import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
 import { BlockTable } from '../../../src/runtime/vault/log/block-table.ts';
 import { collection } from '../../../src/services/collections/index.ts';
+import { long } from '../../support/scale.ts';
 import { restoredStubs } from '../../support/stubs.ts';
 import { noise } from './group-life/book.ts';
 import { inHome, type Home } from './home.ts';
@@ -72,7 +73,8 @@ describe('the slots that a visit unpacks', () => {
   }
 
   for (const company of ['alone', 'beside another browser']) {
-    it(
+    const declare = company === 'alone' ? it : long(it);
+    declare(
       `are those of its collection, for a new device and for its return, ${company}`,
       inHome(
         async home => {

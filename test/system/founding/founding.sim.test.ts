@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { Tabring, TabringError } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
+import { long } from '../../support/scale.ts';
 import { runStorm } from './storm.ts';
 
 /* Goal: with default options, only one lineage of a network confirms writes. Method: the real code of entering, in virtual time. */
@@ -148,7 +149,9 @@ describe('a network with default options', () => {
   );
 
   for (const seed of [1, 2, 3, 4, 5, 6]) {
-    it(`never forks while devices come and go (seed ${seed})`, async () => {
+    // Devices lose their storage only in the even seeds.
+    const declare = seed <= 2 ? it : long(it);
+    declare(`never forks while devices come and go (seed ${seed})`, async () => {
       const { violations, counts } = await runStorm(seed);
       expect(violations).to.eql([]);
       expect(counts['reads']).to.be.above(0);

@@ -8,6 +8,7 @@ import type { Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
 import { bytesOf, restoredTab } from '../../snapshots/world.ts';
+import { long } from '../../support/scale.ts';
 import { JOIN, SPREAD } from '../../support/world.ts';
 import { OldStores } from './old-stores.ts';
 import { RetiredStores } from './retired-stores.ts';
@@ -127,7 +128,9 @@ describe('a merge that release 0.5.0 has left half done keeps all rows (simulate
   };
 
   for (const [name, rows] of Object.entries(STORIES)) {
-    it(name, () => {
+    // 'split 1' has the same seed, and 'both split 3' the same rows.
+    const declare = name === 'both split 1' ? long(it) : it;
+    declare(name, () => {
       const world = new OldStores(name, { join: SPREAD });
       return world.play(async () => {
         const ann = await meet(world, ['ann', 'cem', 'bob', 'dia']);

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
 import { codeOf, Home } from '../../runtime/vault/home.ts';
+import { long } from '../../support/scale.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
 import { RetiredStores } from './retired-stores.ts';
 
@@ -62,7 +63,8 @@ describe('the reunion of a continuation that has taken in another one (simulated
     expect(await reunite('dia')).to.equal(0);
   });
 
-  it('retires nothing among tabs of this release', async () => {
+  // The test above tells the same story with one older tab.
+  long(it)('retires nothing among tabs of this release', async () => {
     expect(await reunite(null)).to.equal(0);
   });
 });

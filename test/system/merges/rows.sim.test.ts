@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import { slot, SLOT } from '../../services/collections/rules/bookings.ts';
+import { long } from '../../support/scale.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
 import { idsIn, People, type Work } from './people.ts';
 
@@ -78,29 +79,33 @@ describe('rows after a merge (simulated)', function () {
       }));
 
     for (const opened of ['orders', 'notes'] as const) {
-      it(`keep the children if the deletion has lost in a continuation that has opened the ${opened}`, () => {
-        const people = new People();
-        return people.play(async () => {
-          const first = await people.come('ann');
-          for (const who of ['bob', 'cem']) await people.come(who);
-          await fillShop(shopOf(first));
-          await people.go('cem', 'bob', 'ann');
-          await people.continueAlone('bob', ring =>
-            shopOf(ring).orders.update(1, { isPaid: true }),
-          );
-          await people.continueAlone('cem', ring => shopOf(ring).orders.delete(1));
-          const bobs = await people.come('bob');
-          await people.returnTo(bobs, 'cem');
-          await (opened === 'orders' ? collection(bobs, 'orders') : shopOf(bobs).notes).ready();
-          const ring = await people.come('ann');
-          await people.until(() => bobs.lineage.id === ring.lineage.id, 60_000);
-          const { notes } = shopOf(ring);
-          expect(await idsIn(notes)).to.deep.equal([100, 200]);
-          const [{ id } = { id: '' }] = await ring.conflicts();
-          await ring.resolveConflict(id, 'other');
-          await people.until(async () => (await idsIn(notes)).length === 1);
-        });
-      });
+      const declare = opened === 'orders' ? it : long(it);
+      declare(
+        `keep the children if the deletion has lost in a continuation that has opened the ${opened}`,
+        () => {
+          const people = new People();
+          return people.play(async () => {
+            const first = await people.come('ann');
+            for (const who of ['bob', 'cem']) await people.come(who);
+            await fillShop(shopOf(first));
+            await people.go('cem', 'bob', 'ann');
+            await people.continueAlone('bob', ring =>
+              shopOf(ring).orders.update(1, { isPaid: true }),
+            );
+            await people.continueAlone('cem', ring => shopOf(ring).orders.delete(1));
+            const bobs = await people.come('bob');
+            await people.returnTo(bobs, 'cem');
+            await (opened === 'orders' ? collection(bobs, 'orders') : shopOf(bobs).notes).ready();
+            const ring = await people.come('ann');
+            await people.until(() => bobs.lineage.id === ring.lineage.id, 60_000);
+            const { notes } = shopOf(ring);
+            expect(await idsIn(notes)).to.deep.equal([100, 200]);
+            const [{ id } = { id: '' }] = await ring.conflicts();
+            await ring.resolveConflict(id, 'other');
+            await people.until(async () => (await idsIn(notes)).length === 1);
+          });
+        },
+      );
     }
 
     it('keep the children of a kept parent if a later continuation has finished its cascade', () => {

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
+import { long } from '../../support/scale.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
 import { idsIn, People, type Work } from './people.ts';
 
@@ -61,8 +62,10 @@ describe('an insertion that arrives again after the former network has brought i
 
   it('stays deleted if that network has deleted it', () => insertTwice({ inRoot: remove }));
 
-  it('stays deleted if that network has edited it, and has merged into a continuation', () =>
-    insertTwice({ inRoot: write('Ann'), afterMerge: remove, isContinued: true }));
+  // "passes a notice on" in previous-release.sim.test.ts takes the same route.
+  long(it)('stays deleted if that network has edited it, and has merged into a continuation', () =>
+    insertTwice({ inRoot: write('Ann'), afterMerge: remove, isContinued: true }),
+  );
 });
 
 describe('an insertion that its continuation has taken back (simulated)', function () {
