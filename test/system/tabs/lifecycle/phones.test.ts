@@ -168,7 +168,8 @@ describe('a phone in a pocket', () => {
     }),
   );
 
-  it(
+  // `api/phones/pocket.sim` has the same story.
+  long(it)(
     'makes a newcomer wait for its data, and says why',
     withNetwork(async net => {
       const ann = await enter(net);

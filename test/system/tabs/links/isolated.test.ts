@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { RELEASE } from '../../../../src/core/kernel/release.ts';
+import { long } from '../../../support/scale.ts';
 import { WEBRTC_ONLY, withBrowser } from '../harness.ts';
 import { get, openPeer, put, runOf, untilPerfect, withServer } from '../rings.ts';
 
@@ -16,7 +17,8 @@ function allowSilence(): void {
 }
 
 describe('an isolated peer', () => {
-  it('returns over the link of its first contact, without a restart', () =>
+  // `runtime/contact-finder` has this guarantee.
+  long(it)('returns over the link of its first contact, without a restart', () =>
     withBrowser(WEBRTC_ONLY, async (browser, lab) => {
       const elsewhere = await browser.newContext();
       await elsewhere.addInitScript(allowSilence);
@@ -43,5 +45,6 @@ describe('an isolated peer', () => {
           .map(link => link.release),
       );
       assert.deepEqual(releases, [RELEASE, RELEASE]);
-    }));
+    }),
+  );
 });

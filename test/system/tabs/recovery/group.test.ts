@@ -8,14 +8,14 @@ import {
 } from '../../../../scripts/signaling-process.ts';
 import { Tabring } from '../../../../src/index.ts';
 import { builtSignaling, temporaryFolder } from '../../../support/runner/built.ts';
-import { isLong, long } from '../../../support/scale.ts';
+import { long } from '../../../support/scale.ts';
 import { withBrowser, type Tab, type TabBrowser } from '../harness.ts';
 import type { Group, OpenGroup } from '../pages/group.ts';
 
 /*
  * Goal: a group is never locked out, from its first row to the deletion of its vault. Method: one person visits at a
- * time, and a new device reads after each visit: without `--long`, from the first change of the link on. Every page meets
- * a server that has just started, so no runner has opened the vault. All options are the defaults, except the vault's size.
+ * time, and a new device reads after each visit. Every page meets a server that has just started, so no runner has
+ * opened the vault. All options are the defaults, except the vault's size.
  */
 
 declare const group: Group;
@@ -104,7 +104,7 @@ async function live(visits: Visits, ann: BrowserContext, bob: BrowserContext): P
     note: '',
     scanCount: 0,
   };
-  if (isLong) await visits.assertNewDeviceReads(data);
+  await visits.assertNewDeviceReads(data);
 
   await visits.of(bob, async tab => {
     await tab.evaluate(size => group.addPhoto('fuel', size), LARGE);
@@ -112,7 +112,7 @@ async function live(visits: Visits, ann: BrowserContext, bob: BrowserContext): P
     await tab.evaluate(() => group.write('Leave at nine.'));
   });
   Object.assign(data, { photos: { fuel: LARGE, lunch: SMALL }, note: 'Leave at nine.' });
-  if (isLong) await visits.assertNewDeviceReads(data);
+  await visits.assertNewDeviceReads(data);
 
   const first = visits.secret;
   visits.secret = await visits.of(bob, changeLink);
@@ -163,7 +163,8 @@ function liveWith(vaults: string): Promise<void> {
 }
 
 describe('the life of a group, with a restart before every visit', { concurrency: 2 }, () => {
-  it('on a folder', () => liveWith(temporaryFolder()));
+  // `runtime/vault/group-life/life.sim` has such a life, and `vault.test.ts` a visit after a real restart.
+  long(it)('on a folder', () => liveWith(temporaryFolder()));
 
   long(it)('on PostgreSQL', { skip: postgresSkipReason }, async t => {
     const postgres = await Postgres.start();

@@ -4,6 +4,7 @@ import { createServer, request as forward } from 'node:http';
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import { describe, it, type TestContext } from 'node:test';
 import { WebSocketServer } from 'ws';
+import { long } from '../../../support/scale.ts';
 import { NO_GRACE, withBrowser, type Tab } from '../harness.ts';
 import { get, openPeer, put, ringPath, untilJoined, untilPerfect } from '../rings.ts';
 
@@ -68,7 +69,8 @@ function lineageOf(tab: Tab): Promise<string> {
 }
 
 describe('an outage of the signaling server behind a proxy', () => {
-  it('lets a browser with a majority reload and write, and a new device found nothing', t =>
+  // `runtime/outage/outage.sim` has the same story, and `runtime/bootstrap/combined-bootstrap.page` the foreign answers.
+  long(it)('lets a browser with a majority reload and write, and a new device found nothing', t =>
     withBrowser(NO_GRACE, async (browser, lab) => {
       const proxy = await startProxy(t, lab.signaling.port);
       const { signaling } = proxy;
@@ -112,7 +114,8 @@ describe('an outage of the signaling server behind a proxy', () => {
       await untilPerfect([ann, bob]);
       assert.equal(await get(bob, 'note'), note);
       assert.equal(await lineageOf(bob), await lineageOf(ann));
-    }));
+    }),
+  );
 
   it('lets a browser open with its copy of the vault, which is away and has not refused', t =>
     withBrowser(NO_GRACE, async (browser, lab) => {

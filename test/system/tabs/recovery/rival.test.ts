@@ -6,6 +6,7 @@ import type { BrowserContext } from 'playwright-core';
 import { readSnapshot } from '../../../../src/snapshots/index.ts';
 import { snapshotOfStore } from '../../../../src/snapshots/store-snapshot.ts';
 import { temporaryFolder } from '../../../support/runner/built.ts';
+import { long } from '../../../support/scale.ts';
 import { NO_GRACE, withBrowser, type Tab } from '../harness.ts';
 import type {} from '../pages/ring.ts';
 
@@ -21,7 +22,8 @@ async function showRing(place: { readonly secret: string; readonly signaling: st
 }
 
 describe('a rival who has deleted the vault', () => {
-  it('leaves a browser its copy, and <ring-status> names the way out', () =>
+  // `runtime/secrets/rival.sim` has the same story, and `elements/ring-status-states.page` the notice.
+  long(it)('leaves a browser its copy, and <ring-status> names the way out', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {
       const open = async (secret: string, device: BrowserContext): Promise<Tab> => {
         const tab = await browser.openTab(PAGE, device);
@@ -82,5 +84,6 @@ describe('a rival who has deleted the vault', () => {
       assert.equal(await ann.evaluate(() => window.ring!.get('rent')), 900);
       await notice.getByText('export your data and get a new link').waitFor();
       assert.equal(await buttons.count(), 0);
-    }));
+    }),
+  );
 });

@@ -38,7 +38,8 @@ describe('two browsers, of which the junior is killed', () => {
 });
 
 describe('two browsers, of which the junior falls silent', () => {
-  it('leaves the senior running, although the signaling server still lists the junior', () =>
+  // In `core/scenario/seniors-half.sim` the senior goes on, and in `runtime/contact-finder` it is not restarted.
+  long(it)('leaves the senior running, although the signaling server still lists the junior', () =>
     withLab({ signaling: true }, async lab => {
       const [here, there] = [await lab.launch(), await lab.launch()];
       const senior = await openPeer(here, withServer(lab));
@@ -60,5 +61,6 @@ describe('two browsers, of which the junior falls silent', () => {
       }
       await untilPerfect([senior, junior]);
       assert.equal(await get(junior, 'shared'), 'after');
-    }));
+    }),
+  );
 });

@@ -229,7 +229,8 @@ describe('a vault', () => {
     }),
   );
 
-  it(
+  // `runtime/vault/forks.sim` merges a fork, and the writes of a page without the server.
+  long(it)(
     'merges the writes on both sides of a folder that was put back, also those without the server',
     inFamily(async family => {
       const [folder, lastNight] = [family.lab.vaultsFolder, mkdtempSync(join(tmpdir(), 'vaults-'))];
@@ -307,7 +308,8 @@ describe('a vault', () => {
     }),
   );
 
-  it(
+  // `files/vault.test.ts` has such a backup, and `vault-copy.test.ts` a restore.
+  long(it)(
     'is backed up by the command while nobody is online, and replaced by a restore',
     inFamily(async family => {
       const device = await family.browser.newContext();

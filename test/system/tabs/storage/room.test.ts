@@ -43,7 +43,8 @@ describe('deleting on a full disk', () => {
       await deleteAndWrite(tab, tab, await fill(tab, 3));
     }));
 
-  it('frees the room of small values', () =>
+  // `runtime/store/indexeddb-store.page` reclaims the room of small values.
+  long(it)('frees the room of small values', () =>
     withLab({}, async lab => {
       const tab = await openWithQuota(lab);
       const keys = await fill(tab, 2, SMALL_BYTES);
@@ -52,7 +53,8 @@ describe('deleting on a full disk', () => {
       const usage = await untilTrue(readUsage, bytes => bytes < 1_000_000, 20_000);
       assert.ok(usage < 1_000_000, `${usage} bytes are still in use`);
       assert.equal(await putCode(tab, 'afterwards', VALUE_BYTES, WRITE_MS), 'done');
-    }));
+    }),
+  );
 
   it('frees the room of replaced values each time that they fill the disk', () =>
     withLab({}, async lab => {
