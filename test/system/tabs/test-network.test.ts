@@ -97,7 +97,8 @@ describe('a test network', () => {
       assert.match(String(text), /people\.html calls join without the option "signaling"/);
     })());
 
-  it(
+  // `testing/in-page.page.test.ts` has this guarantee, and `examples/react/notes.spec.js` has it with real pages.
+  long(it)(
     'lets no write cross while a peer is offline',
     withNetwork(async net => {
       const { bob, anns, bobs } = await openTwo(net);
@@ -209,9 +210,9 @@ describe('a test network', () => {
   );
 
   it(
-    'delays both directions, crashes tabs with their storage kept, and says what it waits for',
+    'delays both directions',
     withNetwork(async net => {
-      const { ann, bob, anns, bobs } = await openTwo(net);
+      const { bob, anns, bobs } = await openTwo(net);
       await anns.evaluate(async () => {
         ((await window.notesApp).store as Tabring).handle(() => 'pong');
       });
@@ -226,7 +227,15 @@ describe('a test network', () => {
       // A lower bound, which no busy machine can break.
       assert.ok(roundTripMs >= 295, `${roundTripMs} ms`);
       await bob.delay(0);
+    }),
+  );
 
+  // `testing/in-page.page.test.ts` crashes a tab, and `testing/obstacles.test.ts` has what `settled` waits for.
+  long(it)(
+    'crashes tabs with their storage kept, and says what it waits for',
+    withNetwork(async net => {
+      const { ann, bob, anns, bobs } = await openTwo(net);
+      const annsId = await anns.evaluate(async () => ((await window.notesApp).store as Tabring).id);
       await add(anns, 'a');
       await net.settled();
       await ann.crash();

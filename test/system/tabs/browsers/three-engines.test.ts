@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
+import { long } from '../../../support/scale.ts';
 import { Firefox, WITH_FIREFOX, type AnyTab } from '../firefox-browser.ts';
 import { DELETE_WEBRTC, NO_GRACE, withLab, type Lab } from '../harness.ts';
 import { ringPath } from '../rings.ts';
@@ -48,7 +49,12 @@ async function leave(tab: AnyTab, witness: AnyTab, end: () => Promise<unknown>):
   await until(witness, `goodbyes.includes('${String(id)}')`, true);
 }
 
-async function takeTurns(engines: readonly Engine[], lab: Lab): Promise<void> {
+/** All engines join. Then the tab of each one in `leavers` reloads and closes. */
+async function takeTurns(
+  engines: readonly Engine[],
+  leavers: readonly string[],
+  lab: Lab,
+): Promise<void> {
   const url = new URL(ringPath({ wait: '1' }), lab.url).href;
   const tabs: AnyTab[] = [];
   for (const engine of engines) {
@@ -56,7 +62,9 @@ async function takeTurns(engines: readonly Engine[], lab: Lab): Promise<void> {
     await join(tabs.at(-1)!, lab);
     await tabs.at(-1)!.evaluate(COUNT);
   }
-  for (const [at, engine] of engines.entries()) {
+  for (const [turn, name] of leavers.entries()) {
+    const at = engines.findIndex(each => each.name === name);
+    const engine = engines[at]!;
     const [tab, witness] = [tabs[at]!, tabs[(at + 1) % tabs.length]!];
     await leave(tab, witness, () => tab.evaluate('void setTimeout(() => location.reload())'));
     await join(tab, lab);
@@ -65,13 +73,13 @@ async function takeTurns(engines: readonly Engine[], lab: Lab): Promise<void> {
     await witness.evaluate(COUNT);
     tabs[at] = await engine.open(url);
     await join(tabs[at], lab);
-    assert.equal(await tabs[at].evaluate(`ring.get('count')`), 5 + 2 * at, engine.name);
+    assert.equal(await tabs[at].evaluate(`ring.get('count')`), 5 + 2 * turn, engine.name);
   }
 }
 
 describe('Chromium, Firefox and WebKit', () => {
   const skip = WITH_FIREFOX.skip || WITH_WEBKIT.skip;
-  it('share a network with a vault, and each reloads and closes with a goodbye', { skip }, () =>
+  const share = (leavers: readonly string[]): Promise<void> =>
     withLab(NO_GRACE, lab =>
       WebKit.run(async webkit => {
         const [chromium, firefox] = [await lab.launch(), await Firefox.launch()];
@@ -85,11 +93,21 @@ describe('Chromium, Firefox and WebKit', () => {
           { name: 'WebKit', open: (url: string) => webkit.openTab(url) },
         ];
         try {
-          await takeTurns(engines, lab);
+          await takeTurns(engines, leavers, lab);
         } finally {
           await firefox.close();
         }
       }),
-    ),
+    );
+
+  it('share a network with a vault, and WebKit reloads and closes with a goodbye', { skip }, () =>
+    share(['WebKit']),
+  );
+
+  // `lifecycle/lifecycle.test.ts` and `firefox.test.ts` have the goodbyes of the other two.
+  long(it)(
+    'share a network with a vault, and each reloads and closes with a goodbye',
+    { skip },
+    () => share(['Chromium', 'Firefox', 'WebKit']),
   );
 });

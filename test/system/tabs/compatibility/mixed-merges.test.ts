@@ -71,13 +71,13 @@ async function read() {
   };
 }
 
-describe('a continuation merges', { concurrency: 2 }, () => {
-  // `merges/previous-release.sim.test.ts` has both directions.
-  for (const [title, annsPath, bobsPath, test] of [
-    ['from today’s tab into one of the last release', RELEASED, TODAY, long(it)],
-    ['from a tab of the last release into today’s', TODAY, RELEASED, it],
+// `merges/previous-release.sim.test.ts` has both directions.
+long(describe)('a continuation merges', { concurrency: 2 }, () => {
+  for (const [title, annsPath, bobsPath] of [
+    ['from today’s tab into one of the last release', RELEASED, TODAY],
+    ['from a tab of the last release into today’s', TODAY, RELEASED],
   ] as const) {
-    test(title, () =>
+    it(title, () =>
       withRelease('20463286', NO_GRACE, async (browser, lab) => {
         const [anns, bobs] = [await browser.newContext(), await browser.newContext()];
         const start = async (device: BrowserContext): Promise<Tab> => {

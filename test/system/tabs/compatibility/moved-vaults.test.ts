@@ -22,12 +22,10 @@ const TODAY = '/test/system/tabs/pages/as-released.html';
 
 declare const home: Home;
 
-describe('a folder moves into the database and back', () => {
-  for (const [release, test] of [
-    ['68aefb55', it],
-    ['20463286', long(it)],
-  ] as const) {
-    test(`with a folder of release ${release}`, { skip: postgresSkipReason }, t =>
+// `signaling/vault-postgres.test.ts` copies a folder of 68aefb55 there and back, byte for byte.
+long(describe)('a folder moves into the database and back', () => {
+  for (const release of ['68aefb55', '20463286'] as const) {
+    it(`with a folder of release ${release}`, { skip: postgresSkipReason }, t =>
       withRelease('20463286', {}, async browser => {
         const kept = new KeptHome(release);
         const postgres = await Postgres.start();

@@ -278,8 +278,10 @@ describe('the last release and today’s', () => {
     await later.close();
   }
 
-  it('share a vault with photos and a text, at today’s server', () =>
-    shareVault(lab.signaling.url, [RELEASED, TODAY]));
+  // The next test shares the same data, and `vault/previous-release.sim.test.ts` has today's server.
+  long(it)('share a vault with photos and a text, at today’s server', () =>
+    shareVault(lab.signaling.url, [RELEASED, TODAY]),
+  );
 
   it('share a vault with photos and a text, at the server of that release', async t => {
     const args = [...NO_GRACE.signaling, '--vaults', temporaryFolder()];

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type * as Yjs from 'yjs';
 import type * as Text from '../../../../src/apps/yjs/index.ts';
+import { long } from '../../../support/scale.ts';
 import { OLD, withRelease } from '../../releases/page.ts';
 import { NO_GRACE, type Tab } from '../harness.ts';
 import type {} from '../pages/collections.ts';
@@ -55,7 +56,8 @@ const flush = (tab: Tab): Promise<number> =>
     return box.state.rejected.length;
   });
 
-it('takes over the text of the last release, and types beside its tabs', () =>
+// `stored-vaults.test.ts` takes over that release's pending text, and in `pages-and-servers.test.ts` both type.
+long(it)('takes over the text of the last release, and types beside its tabs', () =>
   withRelease('20463286', NO_GRACE, async (browser, lab) => {
     const laptop = await browser.newContext();
     let url = lab.signaling.url;
@@ -85,4 +87,5 @@ it('takes over the text of the last release, and types beside its tabs', () =>
     await shows(other, 'abcdefg');
     await other.evaluate(typeKeys, 'h');
     for (const tab of [old, today]) await shows(tab, 'abcdefgh');
-  }));
+  }),
+);

@@ -60,13 +60,12 @@ async function upgrade(
   return blobs.map(blob => join(lab.vaultsFolder, blob));
 }
 
-describe('a log of format 1', { concurrency: 2 }, () => {
-  // The next test makes the same checks, and `stored-vaults.test.ts` opens a log that 0.6.0 has written.
-  long(it)('opens whole as a tab of 0.6.0 has written it, and gets blocks', () =>
+// `vault/blocks.test.ts` gives blocks to a stored log of format 1, and `stored-vaults.test.ts` opens that of 0.6.0.
+long(describe)('a log of format 1', { concurrency: 2 }, () => {
+  it('opens whole as a tab of 0.6.0 has written it, and gets blocks', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {
       await upgrade(browser, lab, 'minutes');
-    }),
-  );
+    }));
 
   it('opens whole as a later tab has compacted it, and then needs its blocks', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {

@@ -64,7 +64,8 @@ function violationsUnder(policy: string): Promise<string[]> {
 describe('under a strict content security policy', () => {
   before(buildPackage);
 
-  it('everything works with what the documentation allows', async () => {
+  // The next test does the same under this policy and Trusted Types.
+  long(it)('everything works with what the documentation allows', async () => {
     assert.deepEqual(await violationsUnder(documentedPolicy()), []);
   });
 

@@ -8,6 +8,7 @@ import { logsAmong } from '../../../../member/store/leveldb.ts';
 import { NOTES, readNotes } from '../../../../member/store/store-notes.ts';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import { buildPackage } from '../../../support/runner/package.ts';
+import { long } from '../../../support/scale.ts';
 import { PATIENCE_MS } from '../operator.ts';
 
 /* `npm run bench -- damages` runs a hundred such starts. */
@@ -71,21 +72,25 @@ describe('tabring-member with a damaged folder', () => {
     await peer.stop();
   });
 
-  it('keeps the files that the running browser loses, and `repair` puts them back', async () => {
-    assert.equal(await folders.start('stopped', () => {}), 'complete');
-    peer.start(
-      `export default ring => ring.put('last', 'Zq7#Vx9').then(() => console.log('wrote'));`,
-    );
-    await peer.said(/wrote/);
-    const [name = ''] = levelDbsOf(data, {});
-    const log = logsAmong(namesIn(join(data, DATABASES, name))).at(-1);
-    const noted = () => readNotes(data).reached[name]?.log;
-    assert.equal(await untilTrue(noted, number => number === log, PATIENCE_MS), log);
-    rmSync(join(data, DATABASES), { recursive: true });
-    await peer.said(/the browser has erased/);
-    await peer.stop();
-    assert.equal(await peer.run('repair', '--yes'), 0, peer.log);
-    peer.start(`export default async ring => console.log('has', await ring.get('last'));`);
-    await peer.said(/has Zq7#Vx9/);
-  });
+  // `test/member/repair.test.ts` erases and repairs a database.
+  long(it)(
+    'keeps the files that the running browser loses, and `repair` puts them back',
+    async () => {
+      assert.equal(await folders.start('stopped', () => {}), 'complete');
+      peer.start(
+        `export default ring => ring.put('last', 'Zq7#Vx9').then(() => console.log('wrote'));`,
+      );
+      await peer.said(/wrote/);
+      const [name = ''] = levelDbsOf(data, {});
+      const log = logsAmong(namesIn(join(data, DATABASES, name))).at(-1);
+      const noted = () => readNotes(data).reached[name]?.log;
+      assert.equal(await untilTrue(noted, number => number === log, PATIENCE_MS), log);
+      rmSync(join(data, DATABASES), { recursive: true });
+      await peer.said(/the browser has erased/);
+      await peer.stop();
+      assert.equal(await peer.run('repair', '--yes'), 0, peer.log);
+      peer.start(`export default async ring => console.log('has', await ring.get('last'));`);
+      await peer.said(/has Zq7#Vx9/);
+    },
+  );
 });

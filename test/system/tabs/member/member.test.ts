@@ -211,7 +211,8 @@ describe('tabring-member', () => {
     }),
   );
 
-  it('keeps its data over a restart of both servers, while a new device waits', () =>
+  // `simulation/always-on-mark.sim.test.ts` restarts both, and `runbook.test.ts` starts on a kept folder.
+  long(it)('keeps its data over a restart of both servers, while a new device waits', () =>
     withLab({}, async lab => {
       const options = {
         marksFile: join(folder, 'marks.json'),
@@ -254,7 +255,8 @@ describe('tabring-member', () => {
       } finally {
         await server.close();
       }
-    }));
+    }),
+  );
 
   it('waits for the data of a lost disk until its operator creates may-found, and says at once that it cannot continue', () =>
     withLab(NO_GRACE, async lab => {

@@ -213,7 +213,8 @@ describe('the runbook', () => {
     }
   });
 
-  it('a test restore', async () => {
+  // `snapshots/restore.sim.test.ts` restores a copy, and `recovery/backup-drill.test.ts` runs the command.
+  long(it)('a test restore', async () => {
     const restore = `restore shop.age ${IDENTITY} --network shop-test --data`;
     await operator.run(`${restore} first`).ends(8, /never overwrites data/);
     await operator.run(`${restore} test-data`).ends(0, /Restored into/);
@@ -273,7 +274,8 @@ describe('the runbook', () => {
     assert.equal(await ann.evaluate(() => shop.pay(1)), 21);
   });
 
-  it('a lost disk: restore', async () => {
+  // `recovery/backup-drill.test.ts` restores a lost disk, and in `recovery/snapshots.test.ts` tabs follow.
+  long(it)('a lost disk: restore', async () => {
     const restore = `restore shop.age ${IDENTITY} --network shop --data`;
     await Promise.all([
       operator.run(`${restore} none`).ends(8, /pass --replace/),
