@@ -111,8 +111,7 @@ function inScene(
 }
 
 describe('what release 0.5.0 has stored', { concurrency: 2 }, () => {
-  // `merges/old-stores.sim.test.ts` merges such a continuation.
-  long(it)('a continuation opens whole, and reunites', () =>
+  it('a continuation opens whole, and reunites', () =>
     inScene('continuation', async start => {
       const alone = await start('bob');
       assert.ok(await alone.evaluate(() => board.ring.lineage.isContinuation));
@@ -126,8 +125,7 @@ describe('what release 0.5.0 has stored', { concurrency: 2 }, () => {
       await assertReunited([await start('ann'), alone]);
       // Without bases, the merge cannot tell that it has delivered every deletion.
       await alone.waitFor(() => 'store-retired' in window, { what: 'the store is retired' });
-    }),
-  );
+    }));
 
   // `merges/old-stores.sim.test.ts` finishes such merges.
   long(it)('a half-finished merge opens whole, and reunites', () =>
