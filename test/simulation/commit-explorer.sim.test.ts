@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { exploreCommit } from './explorers/commit-explorer.ts';
+import { long } from '../support/scale.ts';
 
 /** Some of the crashes; all of them: `npm run sim -- --explore-commit`. */
 describe('a transaction of two items', function () {
@@ -9,7 +10,9 @@ describe('a transaction of two items', function () {
     [3, 19],
     [4, 41],
   ] as const) {
-    it(`is whole or nothing, whoever crashes behind which step (${degree} replicas)`, () => {
+    const test = degree === 4 ? it : long(it);
+
+    test(`is whole or nothing, whoever crashes behind which step (${degree} replicas)`, () => {
       const report = exploreCommit({ seed: 1, degree, stride });
       expect(report.violations).to.deep.equal([]);
       expect(report.stepCount).to.be.above(40);

@@ -8,6 +8,7 @@ import {
   World,
   type WorldOptions,
 } from '../support/world.ts';
+import { long } from '../support/scale.ts';
 
 const LOCAL = { consistency: 'local' } as const;
 
@@ -182,7 +183,9 @@ describe("the holder of a browser's cells (simulated)", () => {
     }));
 
   for (const who of ['holder', 'sibling']) {
-    it(`is elected again after the ${who} has continued, and after the reunion`, () =>
+    const test = who === 'sibling' ? it : long(it);
+
+    test(`is elected again after the ${who} has continued, and after the reunion`, () =>
       simulate(async world => {
         const { sim } = world;
         const others = [await world.open('bob'), await world.open('cy')];

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { FAULT_KINDS, type PeerMessage } from '../../src/simulation/index.ts';
 import { runOverlay, type OverlayRunOptions } from './workloads/overlay-run.ts';
 import { shrinkRun } from './workloads/shrink.ts';
+import { long } from '../support/scale.ts';
 
 const CALM: OverlayRunOptions = {
   nodes: 16,
@@ -79,25 +80,29 @@ describe('a run of the overlay', function () {
     expect(runOverlay(small.options)).to.deep.equal(small.report);
   });
 
-  it('finds a peer that cannot come back, and shrinks the plan to the one fault it takes', () => {
-    const options: OverlayRunOptions = {
-      ...CALM,
-      faults: ['crash', 'suspect', 'drift', 'pause'],
-      durationMs: 30_000,
-      workload: 'none',
-      healMsMax: 20_000,
-      tamper: (_, __, message) => neverReturn(message),
-    };
-    const report = runOverlay(options);
-    expect(report.found[0]?.check).to.equal('healing');
-    expect(report.plan.length).to.be.above(5);
-    let tries = 0;
-    const small = shrinkRun(options, report, () => ++tries < 60);
-    const [fault, ...others] = small.options.plan;
-    expect(others).to.deep.equal([]);
-    expect(fault).to.include({ kind: 'crash', isWiped: false });
-    expect(small.options.nodes).to.be.at.most(5);
-  });
+  // The test above shrinks a plan, and `checks.sim.test.ts` finds rings that are not whole.
+  long(it)(
+    'finds a peer that cannot come back, and shrinks the plan to the one fault it takes',
+    () => {
+      const options: OverlayRunOptions = {
+        ...CALM,
+        faults: ['crash', 'suspect', 'drift', 'pause'],
+        durationMs: 30_000,
+        workload: 'none',
+        healMsMax: 20_000,
+        tamper: (_, __, message) => neverReturn(message),
+      };
+      const report = runOverlay(options);
+      expect(report.found[0]?.check).to.equal('healing');
+      expect(report.plan.length).to.be.above(5);
+      let tries = 0;
+      const small = shrinkRun(options, report, () => ++tries < 60);
+      const [fault, ...others] = small.options.plan;
+      expect(others).to.deep.equal([]);
+      expect(fault).to.include({ kind: 'crash', isWiped: false });
+      expect(small.options.nodes).to.be.at.most(5);
+    },
+  );
 
   it('finds peers that have no fingers', () => {
     const tamper: OverlayRunOptions['tamper'] = (_, __, message) =>

@@ -36,7 +36,8 @@ function forget(message: PeerMessage): PeerMessage {
 describe('the register workload', function () {
   this.timeout(120_000);
 
-  it('finds nothing wrong in calm, and every operation is acknowledged', () => {
+  // `register.sim.test.ts` has every operation acknowledged among stable peers.
+  long(it)('finds nothing wrong in calm, and every operation is acknowledged', () => {
     const report = runOverlay({ ...RUN, hasCodec: true });
     expect(report.found).to.deep.equal([]);
     const { work } = report;
@@ -114,7 +115,8 @@ describe('the register workload', function () {
     expect(report.work['keyUnavailableMsMax']).to.be.within(10_000, 60_000);
   });
 
-  it('finds replicas that forget, and shrinks the run', () => {
+  // The tests of the history below find wrong versions, and `overlay-run.sim.test.ts` shrinks a run.
+  long(it)('finds replicas that forget, and shrinks the run', () => {
     let count = 0;
     const options: OverlayRunOptions = {
       ...BRIEF,

@@ -55,9 +55,8 @@ describe('six replicas', function () {
   });
 
   for (const [name, run] of Object.entries(STORMS)) {
-    // The tests of each layer run its storm with fewer replicas.
-    const declare = name === 'transactions' ? it : long(it);
-    declare(`pass the storm of ${name} (seed ${SIX_REPLICAS_SEED})`, async () => {
+    // The tests of each layer run its storm with fewer replicas, and `transaction-storms.sim.test.ts` has one with six.
+    long(it)(`pass the storm of ${name} (seed ${SIX_REPLICAS_SEED})`, async () => {
       const { violations } = await run(SIX_REPLICAS_SEED);
       expect(violations).to.deep.equal([]);
     });

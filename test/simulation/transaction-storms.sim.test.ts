@@ -31,7 +31,7 @@ describe('storms over transactions', function () {
   this.timeout(120_000);
   for (const { degree, nodes, all } of STORMS) {
     for (const seed of isLong ? all : all.slice(0, 1)) {
-      const test = degree === 3 || degree === 6 ? it : long(it);
+      const test = degree === 6 ? it : long(it);
 
       test(`leave ${degree} replicas strictly serializable (seed ${seed})`, () => {
         // Only spread placement gives the keys of one transaction different owners.

@@ -54,7 +54,8 @@ describe('the explorer of view changes', function () {
     });
   }
 
-  it('finds nothing wrong where two go on without each other, one after the other', () => {
+  // `view-explorer-half.test.ts` explores two owners with a goodbye, and `last-words.test.ts` scripts their rules.
+  long(it)('finds nothing wrong where two go on without each other, one after the other', () => {
     const report = exploreViews({ ...VIEWS, scenario: 'pair', degree: 4, goodbyeCount: 1 });
     expect(report.found).to.deep.equal([]);
     expect(report.isExhaustive).to.equal(true);

@@ -13,6 +13,7 @@ import { decodeMessage, encodeMessage, type PeerMessage } from '../../../src/cor
 import type { Random, SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import { anyone, grow, settle } from '../scenario/helpers.ts';
 import { ask, handle, Received, replyOf, send } from './helpers.ts';
+import { long } from '../../support/scale.ts';
 
 /**
  * Goal: no message of the services, however strange, harms a peer: it is answered, counted or
@@ -34,7 +35,9 @@ describe('fuzzing of the messaging protocols (simulated)', function () {
   });
 
   for (let seed = 1; seed <= 3; seed++) {
-    it(`leaves the peers working after well-formed messages with random contents (seed ${seed})`, () => {
+    const test = seed === 1 ? it : long(it);
+
+    test(`leaves the peers working after well-formed messages with random contents (seed ${seed})`, () => {
       const sim = grow(6, { seed });
       const handled = handle(sim, 1);
       const received = new Received(sim);

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { SPACE, TabringError, type Tabring } from '../../../src/index.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { long, seedsTo } from '../../support/scale.ts';
 import { codeOf } from '../../support/errors.ts';
 import { SPREAD, withRings } from '../../support/world.ts';
 
@@ -11,7 +11,9 @@ const WORLD = { slotCount: 16, hasCodec: true };
 describe('Tabring.relocate', () => {
   for (const count of [1, 2, 6]) {
     for (const seed of seedsTo(3)) {
-      it(`moves one of ${count} peers while all write, and no call fails (seed ${seed})`, () =>
+      const test = count < 6 ? it : long(it);
+
+      test(`moves one of ${count} peers while all write, and no call fails (seed ${seed})`, () =>
         withRings({ ...WORLD, count, seed }, async (rings, sim) => {
           const [mover] = rings;
           const { id } = mover;

@@ -5,7 +5,7 @@ import { likeLaterRelease } from '../../support/later-release.ts';
 import { runOverlay } from '../../simulation/workloads/overlay-run.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import { grow } from '../scenario/helpers.ts';
-import { isLong } from '../../support/scale.ts';
+import { isLong, long } from '../../support/scale.ts';
 
 /** Two peers without a link, and one that has a link to the first: whatever goes to the second is passed on. */
 function farApart(sim: Simulation): Record<'by' | 'at' | 'far', SimulatedPeer> {
@@ -22,7 +22,9 @@ describe('a peer that receives messages of a later release (simulated)', functio
   this.timeout(120_000);
 
   for (const workload of ['append', 'set', 'range'] as const) {
-    it(`ignores unknown fields, and runs the ${workload} workload correctly under faults`, () => {
+    const test = workload === 'range' ? it : long(it);
+
+    test(`ignores unknown fields, and runs the ${workload} workload correctly under faults`, () => {
       const faults = ['crash', 'churn', 'partition', 'link', 'disk'] as const;
       const options = { seed: 3, nodes: 6, durationMs: 8_000, faults, workload };
       const { found, work } = runOverlay({

@@ -168,12 +168,12 @@ describe('a page that waits for a majority', () => {
       await until(sim, hasAll, { withinMs: 15_000 });
     }));
 
-  // Without `--long`, each placement runs once.
+  // The large ring is the hardest case. The test with release 0.9.0 below has compact placement.
   for (const [layout, options] of Object.entries({
     ...layouts,
     'a spread ring of 24, where most have no link to them': { count: 24, join: SPREAD },
   })) {
-    const test = options === COMPACT_RING || options.count === 24 ? it : long(it);
+    const test = options.count === 24 ? it : long(it);
 
     test(`continues within 2.5 s when the owners return after minutes, in ${layout}`, () =>
       play(options, async story => {

@@ -13,7 +13,7 @@ import type {
   SimulatedPeer,
   SimulationOptions,
 } from '../../../src/simulation/index.ts';
-import { sample } from '../../support/scale.ts';
+import { long, sample } from '../../support/scale.ts';
 
 /** Fingers are as they should be this long after the ring is, whatever happened. */
 const FINGERS_MS = 45_000;
@@ -116,7 +116,8 @@ describe('routing (simulated)', function () {
 
   // Goal: correction-on-use works by itself. Method: while peers join, whatever corrects a finger
   // otherwise is lost; then two copies of the same world, one with traffic and one without.
-  it('corrects stale fingers on use, without a refresh round (seed 4)', () => {
+  // `finger-table.test.ts` corrects a finger on use, and `router.test.ts` names the ideal for that.
+  long(it)('corrects stale fingers on use, without a refresh round (seed 4)', () => {
     const after = (lookupCount: number) => {
       let isLossy = false;
       const config = { fingers: { ...FINGER_CONFIG, refreshMsMax: 10_000_000 } };

@@ -54,8 +54,12 @@ describe('a ring under faults (simulated)', function () {
   this.timeout(120_000);
 
   for (const who of ['mover', 'pred', 'succ'] as const) {
-    it(`heals when the ${who} crashes at different steps of a join`, () =>
-      crashAtEveryStep('join', who));
+    // `join-table.sim.test.ts` crashes the neighbours of a joiner in C9 and C10.
+    const ofJoin = who === 'mover' ? it : long(it);
+
+    ofJoin(`heals when the ${who} crashes at different steps of a join`, () =>
+      crashAtEveryStep('join', who),
+    );
     it(`heals when the ${who} crashes at different steps of a leave`, () =>
       crashAtEveryStep('leave', who));
   }

@@ -215,7 +215,7 @@ describe('compact placement', () => {
 
   for (const seed of seedsTo(10)) {
     for (const names of ['ABC', 'ABCD', 'ABCDEF']) {
-      const declare = names === 'ABCD' ? long(it) : it;
+      const declare = names === 'ABC' ? it : long(it);
       declare(
         `survives the crash of any one of ${names.length} members at rest (seed ${seed})`,
         async () => {

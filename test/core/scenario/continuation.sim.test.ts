@@ -6,7 +6,7 @@ import { Simulation, type PeerOptions, type SimulatedPeer } from '../../../src/s
 import { conflictsOf, founderOf, founders, goOn, ONE_MS, untilOne } from './networks.ts';
 import { AUTO, bytes, expectAll, fill, get, put, settle, text } from './helpers.ts';
 import { nextId } from '../../snapshots/world.ts';
-import { isLong, sample, seedsTo } from '../../support/scale.ts';
+import { isLong, long, sample, seedsTo } from '../../support/scale.ts';
 
 /**
  * Goal: who is left without a majority goes on in a network of its own, and when the others are back
@@ -280,14 +280,18 @@ describe('a continuation without the majority (simulated)', () => {
   });
 
   for (const degree of sample([4, 3, 5])) {
-    it(`loses no confirmed write without a reported conflict, in random scenarios (degree ${degree})`, () => {
-      const stormCountMax = isLong ? 8 : 4;
-      let stormCount = 0;
-      for (let seed = 1; seed <= 8 && stormCount < stormCountMax; seed++) {
-        if (storm(seed, degree)) stormCount += 1;
-      }
-      expect(stormCount, 'storms').to.be.above(3);
-    });
+    // `days.sim.test.ts` loses no confirmed change in random continuations of pages.
+    long(it)(
+      `loses no confirmed write without a reported conflict, in random scenarios (degree ${degree})`,
+      () => {
+        const stormCountMax = isLong ? 8 : 4;
+        let stormCount = 0;
+        for (let seed = 1; seed <= 8 && stormCount < stormCountMax; seed++) {
+          if (storm(seed, degree)) stormCount += 1;
+        }
+        expect(stormCount, 'storms').to.be.above(3);
+      },
+    );
   }
 });
 

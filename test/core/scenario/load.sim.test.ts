@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { runLoad } from '../../simulation/workloads/load-run.ts';
-import { sample } from '../../support/scale.ts';
+import { long, sample } from '../../support/scale.ts';
 
 /**
  * Goal: more work than a ring can carry does it no harm. Method: tabs with processors, of other speeds in
@@ -10,7 +10,9 @@ import { sample } from '../../support/scale.ts';
 describe('an overloaded ring (simulated)', () => {
   // With a slow page among them: 2, 6, 10, 23. Everybody observes what is written: 3, 6, 22, 23, 28.
   for (const seed of sample([10, 6, 28, 2, 3, 5, 7, 11, 21, 22, 23, 26])) {
-    it(`completes all calls, and recovers afterwards (seed ${seed})`, () => {
+    const test = seed === 6 ? it : long(it);
+
+    test(`completes all calls, and recovers afterwards (seed ${seed})`, () => {
       const { found, calls } = runLoad({ seed });
       expect(found).to.deep.equal([]);
       expect(calls).to.be.above(100);

@@ -193,7 +193,8 @@ describe('a ring whose membership changes (simulated)', function () {
     expect(Math.max(...hops)).to.be.at.most(8);
   });
 
-  it('produces the same trace for the same seed', () => {
+  // `overlay-run.sim.test.ts` repeats a run with faults.
+  long(it)('produces the same trace for the same seed', () => {
     const run = () => {
       const sim = growSpread(8, { seed: 42 });
       fill(sim, 5);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { partitionKey, toElement } from '../../../src/core/replication/content/sort-key.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
-import { isLong, seedsTo } from '../../support/scale.ts';
+import { isLong, long, seedsTo } from '../../support/scale.ts';
 import { anyone, bytes, grow } from './helpers.ts';
 
 const ROOM = partitionKey('room');
@@ -94,7 +94,8 @@ describe('observed ranges (simulated)', function () {
   });
 
   for (const seed of seedsTo(3)) {
-    it(`report no partial commit without a gap while peers crash (seed ${seed})`, () => {
+    // `observe-commit.test.ts` marks partial commits as torn, and `observe-range.test.ts` reports them as gaps.
+    long(it)(`report no partial commit without a gap while peers crash (seed ${seed})`, () => {
       const sim = grow(10, { seed, hasCodec: isLong });
       const watchers = sim.members.slice(0, 5).map(host => observe(sim, host));
       let count = 0;

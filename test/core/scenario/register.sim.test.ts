@@ -3,7 +3,7 @@ import { compareVersions, type Version } from '../../../src/core/replication/con
 import { checkLinearizability } from '../../simulation/checkers/linearizability.ts';
 import type { RegisterOperation } from '../../simulation/checkers/register-operation.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
-import { isLong, long, seedsTo } from '../../support/scale.ts';
+import { long, seedsTo } from '../../support/scale.ts';
 import { anyone, bytes, growSpread, settle } from './helpers.ts';
 
 type Done = {
@@ -70,28 +70,24 @@ describe('one key, many readers and writers (simulated)', function () {
   this.timeout(120_000);
 
   for (const degree of [3, 4, 5]) {
-    const stable = degree === 3 ? it : long(it);
-    const changing = degree < 5 ? it : long(it);
+    const test = degree === 3 ? it : long(it);
 
     for (const seed of seedsTo(6)) {
-      stable(`is linearizable among stable peers (degree ${degree}, seed ${seed})`, () => {
+      test(`is linearizable among stable peers (degree ${degree}, seed ${seed})`, () => {
         const sim = growSpread(8, { seed, degree });
         const done = contend(sim, 8, 20);
         expect(done).to.have.length(160);
         expect(done.filter(({ isRead }) => isRead).length).to.be.above(20);
       });
 
-      changing(
-        `is linearizable while a peer joins and one crashes (degree ${degree}, seed ${seed})`,
-        () => {
-          const sim = growSpread(8, { seed, degree, hasCodec: isLong || degree === 3 });
-          sim.after(150, () => sim.addPeer());
-          sim.after(600, () => sim.crash(anyone(sim)));
-          const done = contend(sim, 6, 20);
-          expect(done.length, 'operations that got through').to.be.above(60); // Those whose peer crashed ask no more.
-          settle(sim);
-        },
-      );
+      test(`is linearizable while a peer joins and one crashes (degree ${degree}, seed ${seed})`, () => {
+        const sim = growSpread(8, { seed, degree, hasCodec: true });
+        sim.after(150, () => sim.addPeer());
+        sim.after(600, () => sim.crash(anyone(sim)));
+        const done = contend(sim, 6, 20);
+        expect(done.length, 'operations that got through').to.be.above(60); // Those whose peer crashed ask no more.
+        settle(sim);
+      });
     }
   }
 });

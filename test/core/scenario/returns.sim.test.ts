@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { ringFaults } from '../../../scripts/lab/simulation/checks.ts';
 import { Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
-import { isLong, sample, seedsTo } from '../../support/scale.ts';
+import { isLong, long, sample, seedsTo } from '../../support/scale.ts';
 import {
   addPeers,
   anyone,
@@ -56,7 +56,9 @@ describe('a ring with restarts or a slow network (simulated)', function () {
   }
 
   for (const seed of sample([1, 81, 115, 121, 200])) {
-    it(`readmits three tabs within two seconds when they are killed in turn (seed ${seed})`, () => {
+    const test = seed === 1 ? it : long(it);
+
+    test(`readmits three tabs within two seconds when they are killed in turn (seed ${seed})`, () => {
       const sim = grow(8, { seed, network: { latency: NEAR } });
       const tabs = sim.random.sample(sim.members, 3);
       const isBack = new Set<SimulatedPeer>();

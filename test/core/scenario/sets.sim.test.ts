@@ -11,7 +11,7 @@ import {
   type SetValue,
 } from '../../simulation/workloads/value-sets.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
-import { isLong, sample, seedsTo } from '../../support/scale.ts';
+import { isLong, long, sample, seedsTo } from '../../support/scale.ts';
 import { anyone, grow, settle } from './helpers.ts';
 
 const SET = setKey('tags');
@@ -96,7 +96,8 @@ describe('a set with many concurrent writers (simulated)', function () {
     }
   }
 
-  it('contains each concurrently added element once', () => {
+  // The test above checks the history of concurrent additions, also of equal values.
+  long(it)('contains each concurrently added element once', () => {
     const sim = grow(8, { seed: 1 });
     let openCount = 0;
     for (const [i, host] of sim.members.entries()) {

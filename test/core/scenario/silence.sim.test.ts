@@ -1,10 +1,13 @@
 import { expect } from 'chai';
 import { bytes, grow, settle } from './helpers.ts';
+import { long } from '../../support/scale.ts';
 
 /** What a moment of silence may cost: a page that is busy, a change of networks. */
 describe('a peer with a short outage (simulated)', () => {
   for (const count of [2, 3, 4]) {
-    it(`returns to a ring of ${count} after two seconds, without a restart`, () => {
+    const test = count !== 3 ? it : long(it);
+
+    test(`returns to a ring of ${count} after two seconds, without a restart`, () => {
       for (let seed = 1; seed <= 4; seed++) {
         const sim = grow(count, { seed });
         const runs = sim.members.map(({ id, incarnation }) => `${id} ${incarnation}`);

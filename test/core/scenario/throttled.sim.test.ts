@@ -15,7 +15,7 @@ describe('peers whose timers are throttled', () => {
     { grainMs: 60_000, count: 1, badShareMax: 0.05 },
     { grainMs: 60_000, count: 4, badShareMax: 0.2 },
   ]) {
-    const test = count === 1 ? long(it) : it;
+    const test = count === 4 ? it : long(it);
 
     test(`stay on the ring: ${count} of 16, with one timer in ${grainMs / 1_000} s`, () => {
       for (const seed of seedsTo(3)) {

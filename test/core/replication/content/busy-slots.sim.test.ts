@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { SimulatedPeer, Simulation } from '../../../../src/simulation/world/simulation.ts';
-import { seedsTo } from '../../../support/scale.ts';
+import { long, seedsTo } from '../../../support/scale.ts';
 import { bytes, get, grow, put, settle } from '../../scenario/helpers.ts';
 import { HandmadeReplicas, itemOf, slotRecord, viewOf } from '../handmade-replicas.ts';
 
@@ -33,28 +33,32 @@ describe('a slot that is written all the time', function () {
   this.timeout(120_000);
 
   for (const seed of seedsTo(3)) {
-    it(`collects old deletions and keeps all values, although an owner is cut off (seed ${seed})`, () => {
-      const replicas = { deletedMs: 1_000, repairMs: 700 };
-      const sim = grow(4, { seed, slotCount: 2, config: { replicas } });
-      const hosts = sim.members;
-      const model = new Map<string, string | null>();
-      const workers = hosts.slice(0, 3).map(host => work(sim, host, model));
-      sim.run(3_000);
-      const away = sim.random.pick(hosts);
-      sim.partition([[away.id], hosts.filter(host => host !== away).map(({ id }) => id)]);
-      sim.run(600);
-      sim.heal();
-      sim.run(16_000);
-      const deletedCount = [...model.values()].filter(value => value === null).length;
-      for (const { peer } of hosts) {
-        const held = [...peer!.keeper!.items.all()].filter(({ item }) => item.value === null);
-        expect(held.length, 'deletions that are still held').to.be.below(deletedCount / 3);
-      }
-      for (const worker of workers) worker.isOn = false;
-      expect(sim.runUntil(() => workers.every(({ isDone }) => isDone), 30_000)).to.equal(true);
-      settle(sim);
-      for (const [key, value] of model) expect(get(sim, away, key), key).to.equal(value);
-    });
+    // The tests of `BusyCollector` below script a collection whose owners differ.
+    long(it)(
+      `collects old deletions and keeps all values, although an owner is cut off (seed ${seed})`,
+      () => {
+        const replicas = { deletedMs: 1_000, repairMs: 700 };
+        const sim = grow(4, { seed, slotCount: 2, config: { replicas } });
+        const hosts = sim.members;
+        const model = new Map<string, string | null>();
+        const workers = hosts.slice(0, 3).map(host => work(sim, host, model));
+        sim.run(3_000);
+        const away = sim.random.pick(hosts);
+        sim.partition([[away.id], hosts.filter(host => host !== away).map(({ id }) => id)]);
+        sim.run(600);
+        sim.heal();
+        sim.run(16_000);
+        const deletedCount = [...model.values()].filter(value => value === null).length;
+        for (const { peer } of hosts) {
+          const held = [...peer!.keeper!.items.all()].filter(({ item }) => item.value === null);
+          expect(held.length, 'deletions that are still held').to.be.below(deletedCount / 3);
+        }
+        for (const worker of workers) worker.isOn = false;
+        expect(sim.runUntil(() => workers.every(({ isDone }) => isDone), 30_000)).to.equal(true);
+        settle(sim);
+        for (const [key, value] of model) expect(get(sim, away, key), key).to.equal(value);
+      },
+    );
   }
 });
 

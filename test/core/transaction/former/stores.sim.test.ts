@@ -126,9 +126,12 @@ function writeBoth(sim: Simulation, text: string): void {
 describe('stores of an earlier release, all of whose peers crashed in the middle of a commit', function () {
   this.timeout(120_000);
 
-  for (const recorded of recordedCommits()) {
+  for (const [row, recorded] of recordedCommits().entries()) {
     RETURNS.forEach((how, index) => {
-      it(`recover atomically when ${how} come back: ${recorded.start.commit}`, () => {
+      // Without `--long`, all peers come back from each commit, and each other return has one commit.
+      const test = index === 0 || index === row ? it : long(it);
+
+      test(`recover atomically when ${how} come back: ${recorded.start.commit}`, () => {
         let ledCount = 0;
         for (let moment = index; moment < recorded.momentCount; moment += RETURNS.length) {
           if (comeBack({ recorded, moment }, how)) ledCount += 1;
