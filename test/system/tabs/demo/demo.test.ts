@@ -108,36 +108,40 @@ async function tabToRing(tab: Tab): Promise<string> {
 }
 
 describe('the demo, without a server', () => {
-  it('carries a value from the form of one tab to that of another, and shows its replicas', () =>
-    withBrowser({}, async browser => {
-      const first = await openDemo(browser, 1);
-      const second = await openDemo(browser, 2);
-      await untilShown(first, 2);
-      const links = await first.evaluate(() => document.querySelector('tab-ring')!.localLinks);
-      assert.equal(links, 'fallback');
+  // `elements/ring-store.page.test.ts` has the form, and `ring-view.page.test.ts` the replicas.
+  long(it)(
+    'carries a value from the form of one tab to that of another, and shows its replicas',
+    () =>
+      withBrowser({}, async browser => {
+        const first = await openDemo(browser, 1);
+        const second = await openDemo(browser, 2);
+        await untilShown(first, 2);
+        const links = await first.evaluate(() => document.querySelector('tab-ring')!.localLinks);
+        assert.equal(links, 'fallback');
 
-      const writing = form(first);
-      await writing.key.fill('a colour');
-      await writing.value.fill('vermilion');
-      await writing.button('Store').click();
-      await untilSaid(first, 'Stored “a colour”.');
-      await untilPinned(first);
-      await second.page
-        .locator('ring-store [part=key]', { hasText: /a colour.*vermilion/s })
-        .waitFor();
+        const writing = form(first);
+        await writing.key.fill('a colour');
+        await writing.value.fill('vermilion');
+        await writing.button('Store').click();
+        await untilSaid(first, 'Stored “a colour”.');
+        await untilPinned(first);
+        await second.page
+          .locator('ring-store [part=key]', { hasText: /a colour.*vermilion/s })
+          .waitFor();
 
-      const reading = form(second);
-      await reading.key.fill('a colour');
-      await reading.button('Read').click();
-      await untilSaid(second, '“a colour” is: vermilion');
-      assert.equal(await reading.value.inputValue(), 'vermilion');
-      await untilPinned(second);
+        const reading = form(second);
+        await reading.key.fill('a colour');
+        await reading.button('Read').click();
+        await untilSaid(second, '“a colour” is: vermilion');
+        assert.equal(await reading.value.inputValue(), 'vermilion');
+        await untilPinned(second);
 
-      await reading.button('Delete').click();
-      await untilSaid(second, 'Deleted “a colour”.');
-      await writing.button('Read').click();
-      await untilSaid(first, 'Nothing is stored under “a colour”.');
-    }));
+        await reading.button('Delete').click();
+        await untilSaid(second, 'Deleted “a colour”.');
+        await writing.button('Read').click();
+        await untilSaid(first, 'Nothing is stored under “a colour”.');
+      }),
+  );
 
   long(it)(
     'tells what all tabs hold together, which is which, and notices their end as soon as it is told to',
@@ -187,47 +191,51 @@ describe('the demo, without a server', () => {
       }),
   );
 
-  it('shows the transport of its links, and is used with the keyboard: Tab leads to the ring, arrows go round it, Enter chooses', () =>
-    withBrowser({}, async browser => {
-      // On a busy machine the default, `fallback`, may choose a local link.
-      const tab = await openDemo(browser, 1, '&links=never');
-      for (const count of [2, 3]) await openDemo(browser, count, '&links=never');
-      await untilShown(tab, 3);
-      await tab.page.locator('ring-view .legend', { hasText: 'WebRTC link' }).waitFor();
-      await tab.page.bringToFront();
+  // `elements/ring-view.page.test.ts` has the transports and the keys.
+  long(it)(
+    'shows the transport of its links, and is used with the keyboard: Tab leads to the ring, arrows go round it, Enter chooses',
+    () =>
+      withBrowser({}, async browser => {
+        // On a busy machine the default, `fallback`, may choose a local link.
+        const tab = await openDemo(browser, 1, '&links=never');
+        for (const count of [2, 3]) await openDemo(browser, count, '&links=never');
+        await untilShown(tab, 3);
+        await tab.page.locator('ring-view .legend', { hasText: 'WebRTC link' }).waitFor();
+        await tab.page.bringToFront();
 
-      const self = await tabToRing(tab);
-      assert.match(self, /^You, peer/);
-      const press = async (key: string): Promise<string> => {
-        await tab.page.keyboard.press(key);
-        return (await focusedPeer(tab)) ?? 'nobody';
-      };
-      const places = [placeOf(self)];
-      for (let i = 0; i < 3; i++) places.push(placeOf(await press('ArrowRight')));
-      assert.deepEqual(
-        places,
-        [0, 1, 2, 3].map(step => ((places[0]! - 1 + step) % 3) + 1),
-      );
-      assert.equal(placeOf(await press('ArrowLeft')), ((places[0]! + 1) % 3) + 1);
-      assert.match(await press('Home'), /^You, peer/);
+        const self = await tabToRing(tab);
+        assert.match(self, /^You, peer/);
+        const press = async (key: string): Promise<string> => {
+          await tab.page.keyboard.press(key);
+          return (await focusedPeer(tab)) ?? 'nobody';
+        };
+        const places = [placeOf(self)];
+        for (let i = 0; i < 3; i++) places.push(placeOf(await press('ArrowRight')));
+        assert.deepEqual(
+          places,
+          [0, 1, 2, 3].map(step => ((places[0]! - 1 + step) % 3) + 1),
+        );
+        assert.equal(placeOf(await press('ArrowLeft')), ((places[0]! + 1) % 3) + 1);
+        assert.match(await press('Home'), /^You, peer/);
 
-      await tab.page.keyboard.press('ArrowRight');
-      await tab.page.keyboard.press('Enter');
-      await tab.waitFor(() => {
-        const root = document.querySelector('ring-view')?.shadowRoot;
-        const chosen = root?.querySelector('[role=option][aria-selected=true]');
-        const name = /^Peer (.+?),/.exec(chosen?.getAttribute('aria-label') ?? '')?.[1];
-        const details = root?.querySelector('[part=details]')?.textContent ?? '';
-        return name !== undefined && details.includes(name);
-      });
-      // The next stop is the disclosure with the selected peer's details.
-      await tab.page.keyboard.press('Tab');
-      assert.equal(await focusedPeer(tab), null);
-      const table = tab.page.locator('ring-view dl');
-      assert.equal(await table.isVisible(), false);
-      await tab.page.keyboard.press('Enter');
-      await table.waitFor();
-    }));
+        await tab.page.keyboard.press('ArrowRight');
+        await tab.page.keyboard.press('Enter');
+        await tab.waitFor(() => {
+          const root = document.querySelector('ring-view')?.shadowRoot;
+          const chosen = root?.querySelector('[role=option][aria-selected=true]');
+          const name = /^Peer (.+?),/.exec(chosen?.getAttribute('aria-label') ?? '')?.[1];
+          const details = root?.querySelector('[part=details]')?.textContent ?? '';
+          return name !== undefined && details.includes(name);
+        });
+        // The next stop is the disclosure with the selected peer's details.
+        await tab.page.keyboard.press('Tab');
+        assert.equal(await focusedPeer(tab), null);
+        const table = tab.page.locator('ring-view dl');
+        assert.equal(await table.isVisible(), false);
+        await tab.page.keyboard.press('Enter');
+        await table.waitFor();
+      }),
+  );
 });
 
 /** `…, 2 of 3` → 2 */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { withBuilt } from '../../../../bench/lab.ts';
-import { isLong } from '../../../support/scale.ts';
+import { isLong, long } from '../../../support/scale.ts';
 import { button } from '../controls.ts';
 import { withBrowser, type Tab, type TabBrowser } from '../harness.ts';
 import { BUSY_LINKS } from './demo-links.ts';
@@ -257,7 +257,8 @@ describe('the theatre of the first page', () => {
 });
 
 describe('the three buttons of the bank', () => {
-  it('add peers, commit a transfer among them and repair a crash; the total stays', () =>
+  // The theatre's first test presses the same buttons, and `bank.test.ts` checks the total.
+  long(it)('add peers, commit a transfer among them and repair a crash; the total stays', () =>
     withBrowser({}, async browser => {
       const tab = await browser.openTab('/demo/bank/?network=tour');
       const { page } = tab;
@@ -280,5 +281,6 @@ describe('the three buttons of the bank', () => {
       assert.deepEqual(balances, [110, 90]);
       assert.equal(await page.locator('#total').textContent(), '800');
       assert.ok(await page.locator('#alarm').isHidden(), 'no read has seen another total');
-    }));
+    }),
+  );
 });

@@ -29,7 +29,8 @@ const PEER = `import { collection } from 'tabring/collections';
 
 type Target = Parameters<AttachmentsPage['connect']>[0];
 
-describe('an attachment in real browsers', () => {
+// `access/attachments/transfer.test.ts` resumes such transfers, and `rooms.test.ts` has a photo in real browsers.
+long(describe)('an attachment in real browsers', () => {
   const folder = mkdtempSync(join(tmpdir(), 'tabring-attachments-'));
   const [path, hashes] = [join(folder, 'large.bin'), [] as string[]];
   let lab: Lab;
@@ -100,7 +101,7 @@ describe('an attachment in real browsers', () => {
     await reader.browser.close();
   }
 
-  long(it)('passes a gateway in a tab, over WebRTC', IN_TIME, async test => {
+  it('passes a gateway in a tab, over WebRTC', IN_TIME, async test => {
     const gateway = await open();
     const { address, secret } = await gateway.call('serve', lab.signaling.url);
     const growth = await gateway.watchMemory();

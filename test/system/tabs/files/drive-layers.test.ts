@@ -163,7 +163,8 @@ describe('in real browsers', () => {
     await context.close();
   });
 
-  it('a backup skips a file that has changed on its disk', async () => {
+  // `apps/backup/backup.test.ts` skips and names a file that has changed.
+  long(it)('a backup skips a file that has changed on its disk', async () => {
     const owner = await open('guest', 1e9, await browser.newContext());
     const saved = await owner.evaluate(async () => {
       const root = await navigator.storage.getDirectory();

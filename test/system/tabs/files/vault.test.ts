@@ -92,33 +92,45 @@ function transfer(size: number): Promise<{ writer: number; reader: number; serve
   });
 }
 
+/** Ann attaches a photo offline and leaves. Resolves to the tab of Bob, who has then read it alone. */
+async function handOver(browser: TabBrowser, lab: Lab, size: number): Promise<Tab> {
+  const { path, hashes } = newPhoto(size);
+  const ann = await visit(browser, lab, await browser.newContext());
+  await shows(ann, 'All changes saved');
+  await lab.stopSignaling();
+  await ann.page.locator('input').setInputFiles(path);
+  await run(ann, `receipts.line.bytesMax = ${size / 2 + MIB / 4}; receipts.attach()`);
+  assert.deepEqual(await run(ann, 'receipts.read()'), hashes);
+  assert.equal(await run(ann, `receipts.pending(${JSON.stringify(NETWORK)})`), 1);
+  await lab.startSignaling();
+  assert.ok((await reloadHalfWay(ann, lab, size)) < 0.7 * size, 'the upload resumes');
+  await ann.close();
+
+  const operator = new Operator(lab.signaling.url, SECRET);
+  try {
+    await operator.run('backup --network trip --out trip.tabring').ends(0, / 1 file,/);
+  } finally {
+    await operator.stopAll();
+  }
+  const snapshot = readFileSync(operator.path('trip.tabring'));
+  assert.ok(snapshot.includes(readFileSync(path).subarray(-100)));
+
+  const bob = await visit(browser, lab, await browser.newContext());
+  assert.deepEqual(await run(bob, 'receipts.read()'), hashes);
+  return bob;
+}
+
 describe('a photo in a vault', () => {
-  it('is attached offline, resumes, outlives its author, and goes after its row', () =>
+  it('is attached offline, resumes, outlives its author, and is in a backup', () =>
+    withBrowser(NO_GRACE, async (browser, lab) => {
+      await handOver(browser, lab, 3 * MIB);
+    }));
+
+  // `test/services/files/vault.sim.test.ts` deletes the blobs 30 days after the drop.
+  long(it)('goes after its row', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {
       const size = 3 * MIB;
-      const { path, hashes } = newPhoto(size);
-      const ann = await visit(browser, lab, await browser.newContext());
-      await shows(ann, 'All changes saved');
-      await lab.stopSignaling();
-      await ann.page.locator('input').setInputFiles(path);
-      await run(ann, `receipts.line.bytesMax = ${size / 2 + MIB / 4}; receipts.attach()`);
-      assert.deepEqual(await run(ann, 'receipts.read()'), hashes);
-      assert.equal(await run(ann, `receipts.pending(${JSON.stringify(NETWORK)})`), 1);
-      await lab.startSignaling();
-      assert.ok((await reloadHalfWay(ann, lab, size)) < 0.7 * size, 'the upload resumes');
-      await ann.close();
-
-      const operator = new Operator(lab.signaling.url, SECRET);
-      try {
-        await operator.run('backup --network trip --out trip.tabring').ends(0, / 1 file,/);
-      } finally {
-        await operator.stopAll();
-      }
-      const snapshot = readFileSync(operator.path('trip.tabring'));
-      assert.ok(snapshot.includes(readFileSync(path).subarray(-100)));
-
-      const bob = await visit(browser, lab, await browser.newContext());
-      assert.deepEqual(await run(bob, 'receipts.read()'), hashes);
+      const bob = await handOver(browser, lab, size);
       const id = String(await run(bob, 'receipts.id()'));
       const untilStage = (tab: Tab, stage: string): Promise<void> =>
         until(stage, async () => (await run(tab, `receipts.stage('${id}')`)) === stage);
@@ -138,7 +150,8 @@ describe('a photo in a vault', () => {
       assert.ok(serverBytes(lab) > size);
       await visitLater(browser, lab, 32.3);
       await until('the deletion', () => serverBytes(lab) < MIB / 4);
-    }));
+    }),
+  );
 
   long(it)(
     'of 200 MB resumes after a reload, with flat memory',

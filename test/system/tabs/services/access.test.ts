@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import type { TestNetwork } from '../../../../src/testing/index.ts';
+import { long } from '../../../support/scale.ts';
 import { Lab, NO_GRACE } from '../harness.ts';
 import type { AccessPage } from '../pages/access.ts';
 
-describe('a client and a gateway in two browsers', () => {
+// `demo/rooms.test.ts` has guests over WebRTC, one of whom ignores the rules.
+long(describe)('a client and a gateway in two browsers', () => {
   let lab: Lab;
   let net: TestNetwork;
   before(async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
 import type { Collection } from '../../../../src/services/collections/index.ts';
-import { isLong } from '../../../support/scale.ts';
+import { isLong, long } from '../../../support/scale.ts';
 import { Lab, WEBRTC_ONLY, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/collections.ts';
 import { untilPerfect } from '../rings.ts';
@@ -73,7 +73,8 @@ function book(tab: Tab, way: Way, rows: readonly Booking[], atMs = 0): Promise<s
   );
 }
 
-describe('bookings in real tabs', () => {
+// `demo/rooms.test.ts` gives a room to one of two guests.
+long(describe)('bookings in real tabs', () => {
   let lab: Lab;
   let browser: TabBrowser;
 

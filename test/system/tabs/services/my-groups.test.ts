@@ -128,37 +128,41 @@ describe("a person's groups", () => {
     await sees(phone, 'This pairing link or passkey no longer works.');
   });
 
-  it('end a former code and its passkey when a paired device opens another link', async () => {
-    const phone = await newDevice(browser, startPageOf(lab));
-    const clearPhone = await addAuthenticator(phone);
-    await press(phone, 'Create a passkey');
-    await sees(phone, 'The passkey is ready.');
+  // `services/links/invariants.test.ts` ends the former code for all its holders.
+  long(it)(
+    'end a former code and its passkey when a paired device opens another link',
+    async () => {
+      const phone = await newDevice(browser, startPageOf(lab));
+      const clearPhone = await addAuthenticator(phone);
+      await press(phone, 'Create a passkey');
+      await sees(phone, 'The passkey is ready.');
 
-    const tablet = await newDevice(browser, await pairingLinkOf(phone));
-    assert.doesNotMatch(await tablet.getByRole('alertdialog').innerText(), /pair again/);
-    await press(tablet, 'Pair this device');
-    await sees(tablet, 'This device is paired.');
+      const tablet = await newDevice(browser, await pairingLinkOf(phone));
+      assert.doesNotMatch(await tablet.getByRole('alertdialog').innerText(), /pair again/);
+      await press(tablet, 'Pair this device');
+      await sees(tablet, 'This device is paired.');
 
-    const laptop = await newDevice(browser, startPageOf(lab));
-    await phone.goto(await pairingLinkOf(laptop));
-    await sees(phone, 'must pair again. Your passkey will stop working too.');
-    await press(phone, 'Pair this device');
-    await sees(phone, 'This device is paired.');
-    await phone.evaluate('links.sync()');
+      const laptop = await newDevice(browser, startPageOf(lab));
+      await phone.goto(await pairingLinkOf(laptop));
+      await sees(phone, 'must pair again. Your passkey will stop working too.');
+      await press(phone, 'Pair this device');
+      await sees(phone, 'This device is paired.');
+      await phone.evaluate('links.sync()');
 
-    await tablet.evaluate('links.sync()');
-    await sees(tablet, 'This device is no longer paired.');
-    assert.equal(await tablet.getByText('This device is paired.').count(), 0);
-    await assertAccessible(tablet, 'unpaired');
+      await tablet.evaluate('links.sync()');
+      await sees(tablet, 'This device is no longer paired.');
+      assert.equal(await tablet.getByText('This device is paired.').count(), 0);
+      await assertAccessible(tablet, 'unpaired');
 
-    await clearPhone();
-    await pairingLinkOf(phone);
-    await press(phone, 'Use my passkey');
-    await sees(phone, 'This ends your earlier pairing link.');
-    await press(phone, 'Continue');
-    await sees(phone, 'This pairing link or passkey no longer works.');
-    assert.equal(await phone.evaluate('links.sync().then(() => links.state.isPaired)'), true);
-  });
+      await clearPhone();
+      await pairingLinkOf(phone);
+      await press(phone, 'Use my passkey');
+      await sees(phone, 'This ends your earlier pairing link.');
+      await press(phone, 'Continue');
+      await sees(phone, 'This pairing link or passkey no longer works.');
+      assert.equal(await phone.evaluate('links.sync().then(() => links.state.isPaired)'), true);
+    },
+  );
 
   // `services/links/invariants.test.ts` restores the vaults of a simulated server.
   long(it)('keep a code ended that a backup of the server brings back', async () => {
@@ -185,37 +189,41 @@ describe("a person's groups", () => {
     await sees(finder, 'This pairing link or passkey no longer works.');
   });
 
-  it("give nothing to a stranger whose pairing link is only opened, and take an application's own list", async () => {
-    const stranger = await newDevice(browser, startPageOf(lab));
-    const link = await pairingLinkOf(stranger);
+  // `services/links/invariants.test.ts` has a stranger's code and an application's own list.
+  long(it)(
+    "give nothing to a stranger whose pairing link is only opened, and take an application's own list",
+    async () => {
+      const stranger = await newDevice(browser, startPageOf(lab));
+      const link = await pairingLinkOf(stranger);
 
-    const ann = await newDevice(browser, link);
-    await ann.getByRole('alertdialog').waitFor();
-    assert.equal(new URL(ann.url()).hash, '');
-    const secret = await ann.evaluate<string>(`create('Lisbon')`);
-    const listed = await ann.evaluate<{ isPaired: boolean }>('links.state');
-    await ann.keyboard.press('Enter'); // The focus is on "Cancel".
-    await ann.getByRole('alertdialog').waitFor({ state: 'detached' });
+      const ann = await newDevice(browser, link);
+      await ann.getByRole('alertdialog').waitFor();
+      assert.equal(new URL(ann.url()).hash, '');
+      const secret = await ann.evaluate<string>(`create('Lisbon')`);
+      const listed = await ann.evaluate<{ isPaired: boolean }>('links.state');
+      await ann.keyboard.press('Enter'); // The focus is on "Cancel".
+      await ann.getByRole('alertdialog').waitFor({ state: 'detached' });
 
-    for (const page of [ann, stranger]) await page.evaluate('links.sync()');
-    assert.deepEqual([await ann.evaluate('links.state'), listed.isPaired], [listed, false]);
-    assert.deepEqual(await titlesOf(stranger), []);
+      for (const page of [ann, stranger]) await page.evaluate('links.sync()');
+      assert.deepEqual([await ann.evaluate('links.state'), listed.isPaired], [listed, false]);
+      assert.deepEqual(await titlesOf(stranger), []);
 
-    // An imported group has the id that its ring gives it.
-    await ann.evaluate(`links.import([{ secret: '${secret}', title: 'Former title' }])`);
-    assert.deepEqual(await titlesOf(ann), ['Lisbon']);
+      // An imported group has the id that its ring gives it.
+      await ann.evaluate(`links.import([{ secret: '${secret}', title: 'Former title' }])`);
+      assert.deepEqual(await titlesOf(ann), ['Lisbon']);
 
-    const field = ann.getByLabel('Paste it here');
-    await field.fill('Lisbon');
-    await field.press('Enter');
-    await sees(ann, 'This is not the link of a group.');
-    await field.fill(`Join us: https://elsewhere.invalid/#/${secret}/share`);
-    await field.press('Enter');
-    await ann.waitForURL(`${startPageOf(lab)}#${secret}`);
+      const field = ann.getByLabel('Paste it here');
+      await field.fill('Lisbon');
+      await field.press('Enter');
+      await sees(ann, 'This is not the link of a group.');
+      await field.fill(`Join us: https://elsewhere.invalid/#/${secret}/share`);
+      await field.press('Enter');
+      await ann.waitForURL(`${startPageOf(lab)}#${secret}`);
 
-    await assert.rejects(ann.evaluate('links.forget()'), /only this device has the whole list/);
-    await ann.evaluate('links.forget({ force: true })');
-    await sees(ann, 'No groups on this device yet.');
-    assert.deepEqual(await ann.evaluate('indexedDB.databases()'), []);
-  });
+      await assert.rejects(ann.evaluate('links.forget()'), /only this device has the whole list/);
+      await ann.evaluate('links.forget({ force: true })');
+      await sees(ann, 'No groups on this device yet.');
+      assert.deepEqual(await ann.evaluate('indexedDB.databases()'), []);
+    },
+  );
 });

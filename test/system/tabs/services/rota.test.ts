@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, beforeEach, describe, it } from 'node:test';
 import type { Page } from 'playwright-core';
 import type { TestNetwork } from '../../../../src/testing/index.ts';
+import { long } from '../../../support/scale.ts';
 import { Lab, NO_GRACE, type TabBrowser } from '../harness.ts';
 
 /* Goal: a check decides between offline edits, and the person who loses reads its message. Each context is a device. */
@@ -30,31 +31,35 @@ describe('a rota with a vault', () => {
     await page.evaluate(`openRota(...${JSON.stringify([options, terms])})`);
   }
 
-  it('gives the last place to one of two people who take it offline, and tells the other', async () => {
-    const people = [await net.person({ name: 'ann' }), await net.person({ name: 'bob' })];
-    const ann = await people[0]!.open(PAGE);
-    await openRota(ann, '2');
-    await ann.evaluate(`shifts.insert({ id: 'bar', places: 1 })`);
-    const bob = await people[1]!.open(PAGE);
-    await openRota(bob, '2');
-    await net.settled();
+  // `rules/checks.test.ts` gives the last place away once, and `examples/vue` has an offline sign-up.
+  long(it)(
+    'gives the last place to one of two people who take it offline, and tells the other',
+    async () => {
+      const people = [await net.person({ name: 'ann' }), await net.person({ name: 'bob' })];
+      const ann = await people[0]!.open(PAGE);
+      await openRota(ann, '2');
+      await ann.evaluate(`shifts.insert({ id: 'bar', places: 1 })`);
+      const bob = await people[1]!.open(PAGE);
+      await openRota(bob, '2');
+      await net.settled();
 
-    await Promise.all(people.map(person => person.offline()));
-    await ann.evaluate(`calls.signUp({ id: 'ann', shift: 'bar' }).saved`);
-    await bob.evaluate(`calls.signUp({ id: 'bob', shift: 'bar' }).saved`);
-    // Her own rows already forbid a second one.
-    await ann.evaluate(`signups.insert({ id: 'cem', shift: 'bar' })`);
-    await ann.locator('[part=failing]').getByText('This shift is full').waitFor();
-    await ann.evaluate(`box.cancel(box.state.pending[1].id)`);
+      await Promise.all(people.map(person => person.offline()));
+      await ann.evaluate(`calls.signUp({ id: 'ann', shift: 'bar' }).saved`);
+      await bob.evaluate(`calls.signUp({ id: 'bob', shift: 'bar' }).saved`);
+      // Her own rows already forbid a second one.
+      await ann.evaluate(`signups.insert({ id: 'cem', shift: 'bar' })`);
+      await ann.locator('[part=failing]').getByText('This shift is full').waitFor();
+      await ann.evaluate(`box.cancel(box.state.pending[1].id)`);
 
-    await Promise.all(people.map(person => person.online()));
-    await net.settled();
-    const rows = await ann.evaluate<{ id: string }[]>(`signups.where({}).all()`);
-    assert.equal(rows.length, 1);
-    const [winner, loser] = rows[0]!.id === 'ann' ? [ann, bob] : [bob, ann];
-    await loser.locator('[part=rejected]').getByText('This shift is full').waitFor();
-    assert.equal(await winner.getByText('This shift is full').count(), 0);
-  });
+      await Promise.all(people.map(person => person.online()));
+      await net.settled();
+      const rows = await ann.evaluate<{ id: string }[]>(`signups.where({}).all()`);
+      assert.equal(rows.length, 1);
+      const [winner, loser] = rows[0]!.id === 'ann' ? [ann, bob] : [bob, ann];
+      await loser.locator('[part=rejected]').getByText('This shift is full').waitFor();
+      assert.equal(await winner.getByText('This shift is full').count(), 0);
+    },
+  );
 
   it('tells an old page that comes alone, once, and loads no code of checks for it', async () => {
     const visit = async (name: string, version: string, isOld: boolean) => {

@@ -90,25 +90,29 @@ describe('a live stream', () => {
   afterEach(() => Promise.all(browser.tabs.map(tab => tab.close())));
   after(() => lab.close());
 
-  it('plays behind a relay in another profile, after a change of tracks, and after the relay is killed', async () => {
-    const source = await (await StreamTab.open(browser, PAGE)).join(lab, 'member');
-    const open = async (): Promise<StreamTab> =>
-      (await StreamTab.open(browser, PAGE)).join(lab, 'guest');
-    const [relay, leaf] = await Promise.all([open(), open()]);
-    await relay.call('watch', { mode: 'decode' });
-    await source.call('publish', SMALL);
-    await relay.untilViewer(({ state }) => state === 'playing');
-    await leaf.call('watch', { mode: 'compare', hasSound: true, uploadKbps: 0 });
-    await assertPlays(leaf, 320);
+  // `streams/tree/ring.sim.test.ts` kills a relay, and `streams.page.test.ts` replaces a track.
+  long(it)(
+    'plays behind a relay in another profile, after a change of tracks, and after the relay is killed',
+    async () => {
+      const source = await (await StreamTab.open(browser, PAGE)).join(lab, 'member');
+      const open = async (): Promise<StreamTab> =>
+        (await StreamTab.open(browser, PAGE)).join(lab, 'guest');
+      const [relay, leaf] = await Promise.all([open(), open()]);
+      await relay.call('watch', { mode: 'decode' });
+      await source.call('publish', SMALL);
+      await relay.untilViewer(({ state }) => state === 'playing');
+      await leaf.call('watch', { mode: 'compare', hasSound: true, uploadKbps: 0 });
+      await assertPlays(leaf, 320);
 
-    await source.call('replaceTracks', { height: 144 });
-    await assertPlays(leaf, 256);
+      await source.call('replaceTracks', { height: 144 });
+      await assertPlays(leaf, 256);
 
-    await leaf.untilViewer(({ parent }) => parent === relay.id);
-    await relay.tab.kill();
-    await assertPlays(leaf, 256);
-    assert.equal((await leaf.call('viewer')).parent, source.id);
-  });
+      await leaf.untilViewer(({ parent }) => parent === relay.id);
+      await relay.tab.kill();
+      await assertPlays(leaf, 256);
+      assert.equal((await leaf.call('viewer')).parent, source.id);
+    },
+  );
 
   it('hides a disabled slide from a relay of the last release and a later viewer behind it, and sends sound of 44.1 kHz', async () => {
     const open = async (page: string, role: 'member' | 'guest'): Promise<Tab> => {
