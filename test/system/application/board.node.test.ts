@@ -67,7 +67,8 @@ class BoardTab {
   }
 }
 
-describe('a task board with React, StrictMode and Vite', () => {
+// task-board.node.test.ts has the same tools, and tabs/browsers/webkit.test.ts opens the data of closed tabs.
+long(describe)('a task board with React, StrictMode and Vite', () => {
   let installed: ServedProject;
   before(async () => {
     installed = await serveProject(createProject(FILES, 'test/system/application/board'));
@@ -80,8 +81,7 @@ describe('a task board with React, StrictMode and Vite', () => {
     return new BoardTab(tab.page);
   }
 
-  // task-board.node.test.ts shares a board between two browsers, with the same tools.
-  long(it)('is the same in two browsers while cards are written, moved and deleted', () =>
+  it('is the same in two browsers while cards are written, moved and deleted', () =>
     withLab({}, async lab => {
       const browsers = [await lab.launch({ profile: true }), await lab.launch({ profile: true })];
       const opened = await Promise.all(browsers.map(each => open(each, 'two')));
@@ -104,39 +104,35 @@ describe('a task board with React, StrictMode and Vite', () => {
         await tab.untilShown({ ...written, Doing: [] });
         await tab.untilSaved();
       }
-    }),
-  );
+    }));
 
-  long(it)(
-    'has its cards after tabs are loaded again, duplicated and closed, the last one too',
-    () =>
-      withBrowser({ profile: true }, async browser => {
-        const first = await open(browser, 'one&local');
-        await first.add('To do', 'Call the dentist');
-        await first.untilSaved();
-        const cards = { 'To do': ['Call the dentist'] };
-        await first.page.reload();
-        await first.untilShown(cards);
+  it('has its cards after tabs are loaded again, duplicated and closed, the last one too', () =>
+    withBrowser({ profile: true }, async browser => {
+      const first = await open(browser, 'one&local');
+      await first.add('To do', 'Call the dentist');
+      await first.untilSaved();
+      const cards = { 'To do': ['Call the dentist'] };
+      await first.page.reload();
+      await first.untilShown(cards);
 
-        // A duplicate has the session storage of the original, as a page that this one opens has.
-        const opened = first.page.waitForEvent('popup');
-        await first.page.evaluate(() => void window.open(location.href));
-        const duplicate = new BoardTab(await opened);
-        await duplicate.untilShown(cards);
-        await duplicate.add('To do', 'Buy milk');
-        const both = { 'To do': ['Call the dentist', 'Buy milk'] };
-        await first.untilShown(both);
-        await duplicate.untilSaved();
+      // A duplicate has the session storage of the original, as a page that this one opens has.
+      const opened = first.page.waitForEvent('popup');
+      await first.page.evaluate(() => void window.open(location.href));
+      const duplicate = new BoardTab(await opened);
+      await duplicate.untilShown(cards);
+      await duplicate.add('To do', 'Buy milk');
+      const both = { 'To do': ['Call the dentist', 'Buy milk'] };
+      await first.untilShown(both);
+      await duplicate.untilSaved();
 
-        await first.page.close({ runBeforeUnload: true });
-        await duplicate.card('To do').getByLabel('Move to').selectOption('Done');
-        const moved = { 'To do': ['Buy milk'], Done: ['Call the dentist'] };
-        await duplicate.untilShown(moved);
-        await duplicate.untilSaved();
-        await duplicate.page.close({ runBeforeUnload: true });
-        await (await open(browser, 'one&local')).untilShown(moved);
-      }),
-  );
+      await first.page.close({ runBeforeUnload: true });
+      await duplicate.card('To do').getByLabel('Move to').selectOption('Done');
+      const moved = { 'To do': ['Buy milk'], Done: ['Call the dentist'] };
+      await duplicate.untilShown(moved);
+      await duplicate.untilSaved();
+      await duplicate.page.close({ runBeforeUnload: true });
+      await (await open(browser, 'one&local')).untilShown(moved);
+    }));
 
   it('has its cards when its only tab was closed and is opened again', () =>
     withBrowser({ profile: true }, async browser => {
@@ -152,7 +148,7 @@ describe('a task board with React, StrictMode and Vite', () => {
       await second.untilShown({ 'To do': ['Pay the rent', 'Bake bread'] });
     }));
 
-  long(it)('comes back from a backup in another browser that has it open, and stays', () =>
+  it('comes back from a backup in another browser that has it open, and stays', () =>
     withLab({}, async lab => {
       const old = await lab.launch({ profile: true });
       const before = await open(old, 'backup');
@@ -171,6 +167,5 @@ describe('a task board with React, StrictMode and Vite', () => {
       await page.untilShown({ 'To do': ['Renew the passport'] });
       await page.page.reload();
       await page.untilShown({ 'To do': ['Renew the passport'] });
-    }),
-  );
+    }));
 });

@@ -4,6 +4,7 @@ import { describe, it } from 'node:test';
 import type { Page } from 'playwright-core';
 import { build } from 'vite';
 import { untilTrue } from '../../../scripts/lab/processes.ts';
+import { long } from '../../support/scale.ts';
 import { NO_GRACE, withLab } from '../tabs/harness.ts';
 import { createProject } from './install-package.ts';
 
@@ -24,7 +25,8 @@ async function untilOutbox(page: Page, expected: object): Promise<void> {
 }
 
 describe('an application that renames a constrained field', () => {
-  it('breaks no rule and loses no edit', { timeout: 240_000 }, async () => {
+  // services/collections/versions/deploys.test.ts renames a constrained field beside peers and clients with offline edits.
+  long(it)('breaks no rule and loses no edit', { timeout: 240_000 }, async () => {
     const project = createProject({}, 'test/system/application/deploy');
     await build({ root: project, configFile: false, logLevel: 'error', build: { minify: false } });
     await withLab({ folder: join(project, 'dist'), ...NO_GRACE }, async lab => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { build } from 'vite';
+import { long } from '../../support/scale.ts';
 import { NO_GRACE, withLab, type Tab } from '../tabs/harness.ts';
 import { createProject } from './install-package.ts';
 
@@ -38,7 +39,8 @@ declare const app: {
 
 declare const killHost: () => Promise<void>;
 
-describe('objects from the packed package, in a production build', () => {
+// services/objects/scenarios/failover.test.ts runs each call once while its host is killed.
+long(describe)('objects from the packed package, in a production build', () => {
   const folder = createProject({ 'index.html': PAGE, 'main.js': MAIN });
   before(() => build({ root: folder, configFile: false, logLevel: 'error' }));
 

@@ -76,7 +76,8 @@ class History {
 }
 
 describe('two processes and their database that are killed in turn', () => {
-  it('keep a counter behind nginx', WITH_NGINX_AND_DATABASE, t =>
+  // recipes.node.test.ts kills each process, and signaling/vault-postgres.test.ts the database.
+  long(it)('keep a counter behind nginx', WITH_NGINX_AND_DATABASE, t =>
     Deployment.run(async deployment => {
       const { site, processes, postgres } = await deployment.several();
       const tabs = [await deployment.device(site), await deployment.device(site)];

@@ -5,6 +5,7 @@ import { untilTrue } from '../../../scripts/lab/processes.ts';
 import { shardOf } from '../../../src/runtime/bootstrap/shard.ts';
 import type * as clients from '../../../src/services/access/client/index.ts';
 import type * as gateways from '../../../src/services/access/gateway/index.ts';
+import { long } from '../../support/scale.ts';
 import { DELETE_WEBRTC, type Tab } from '../tabs/harness.ts';
 import { addOne, joinCounter, readCount } from './counter.ts';
 import { Deployment, freePort, SCRIPT, statusOf, WITH_NGINX_AND_DATABASE } from './deployment.ts';
@@ -113,7 +114,8 @@ describe('the recipe', { concurrency: 2 }, () => {
     }),
   );
 
-  it(
+  // The other two run its flags, and tabs/compatibility/stored-vaults.test.ts opens a database at a new server.
+  long(it)(
     'for a host with one port and a database works, across a deploy',
     { skip: postgresSkipReason },
     () =>

@@ -25,21 +25,25 @@ describe('ServerBootstrap', () => {
     }),
   );
 
-  it('lets a page with a store go first, and replaces a founder that gives up or is closed', () =>
-    withScene({ isServerOnly: true }, async (scene, options) => {
-      const [a, b, c] = await scene.openAll(3, options);
-      const introductions = [a!.introduce(), b!.introduce(true)] as const;
-      assert.equal((await introductions[1]).role, 'founder');
-      const third = c!.introduce(true);
-      assert.equal(await isSettled(third, 500), false, 'it has to wait for the founder');
-      await b!.setMember(false);
-      assert.equal((await third).role, 'founder');
-      await c!.tab.close();
-      const isEarly = await isSettled(introductions[0], 500);
-      assert.equal(isEarly, false, 'the page that gave up is still connected, and has the data');
-      await b!.tab.close();
-      assert.equal((await introductions[0]).role, 'founder');
-    }));
+  // rendezvous.test.ts lets a store go first, and "withdraws what it asked for" replaces founders.
+  long(it)(
+    'lets a page with a store go first, and replaces a founder that gives up or is closed',
+    () =>
+      withScene({ isServerOnly: true }, async (scene, options) => {
+        const [a, b, c] = await scene.openAll(3, options);
+        const introductions = [a!.introduce(), b!.introduce(true)] as const;
+        assert.equal((await introductions[1]).role, 'founder');
+        const third = c!.introduce(true);
+        assert.equal(await isSettled(third, 500), false, 'it has to wait for the founder');
+        await b!.setMember(false);
+        assert.equal((await third).role, 'founder');
+        await c!.tab.close();
+        const isEarly = await isSettled(introductions[0], 500);
+        assert.equal(isEarly, false, 'the page that gave up is still connected, and has the data');
+        await b!.tab.close();
+        assert.equal((await introductions[0]).role, 'founder');
+      }),
+  );
 
   // rendezvous.test.ts replaces a founder whose websocket is gone.
   long(it)('replaces a founder that is killed while it founds', () =>
@@ -71,7 +75,8 @@ describe('ServerBootstrap', () => {
     });
   });
 
-  it('comes back to a server that was away, and keeps its links meanwhile', () =>
+  // tabs/ring/ring.test.ts goes on without its server, and takes in new tabs once that is back.
+  long(it)('comes back to a server that was away, and keeps its links meanwhile', () =>
     // Nobody may be named founder by the new server before the members are back.
     withScene({ isServerOnly: true, rendezvous: { graceMs } }, async (scene, options) => {
       const [a, b, c] = await scene.openAll(3, options);
@@ -90,7 +95,8 @@ describe('ServerBootstrap', () => {
         const traces = await tab.tab.evaluate(() => pageLab.traces);
         assert.equal(traces.filter(text => text.startsWith('connected')).length, 2);
       }
-    }));
+    }),
+  );
 
   it('notices that its network is gone without a word, and comes back', () =>
     withScene({}, async scene => {

@@ -9,10 +9,10 @@ import { it } from 'node:test';
 import { startSignalingProcess } from '../../../scripts/signaling-process.ts';
 import { RECORD_BYTES_MAX } from '../../../src/runtime/vault/frames.ts';
 import { builtSignaling, temporaryFolder } from '../../support/runner/built.ts';
-import { isLong } from '../../support/scale.ts';
+import { long } from '../../support/scale.ts';
 import { Disconnected, helloOf, recordOf, VaultClient } from '../../../scripts/lab/vault-client.ts';
 
-const KILL_COUNT = isLong ? 100 : 10;
+const KILL_COUNT = 100;
 const script = await builtSignaling();
 
 /** The records from number `first` on. The server may still have earlier ones. */
@@ -63,7 +63,8 @@ class Writer {
   }
 }
 
-it(
+// vault-lock.test.ts kills a server after an append, and vault-steps.test.ts at each step of a replacement.
+long(it)(
   `loses no acknowledged record in ${KILL_COUNT} kills`,
   { timeout: KILL_COUNT * 10_000 },
   async t => {

@@ -149,7 +149,7 @@ describe('the tutorial', () => {
   const openElsewhere = async (url: string): Promise<Tab> =>
     browser.openTab(url, await browser.newContext(TRUSTING));
 
-  it('shares a list between tabs, between browsers, and over https', async () => {
+  it('shares a list between tabs', async () => {
     write('index.html', html);
     write('list.js', list);
     write('main.js', main);
@@ -161,7 +161,12 @@ describe('the tutorial', () => {
       await second.page.getByText('milk is already on the list').waitFor();
       await Promise.all([first.close(), second.close()]);
     });
+  });
 
+  // The deployed list is shared between browsers, and the invitation is accepted over https.
+  long(it)('shares a list between browsers, and over https', async () => {
+    write('list.js', list);
+    write('main.js', main);
     for (const [index, config] of [proxy, https].entries()) {
       // Each round has new browsers, which would wait for the data of the round before.
       const element = replaced(withSignaling, /network="/g, `network="${index}-`);
@@ -279,7 +284,10 @@ describe('the tutorial', () => {
     assert.notDeepEqual(readdirSync(join(project, 'backup')), []);
   });
 
-  it('admits one person by invitation, and restores the list and the person from a backup', () => {
+  /** Admits one person to the owner's list and refuses a second one. Then it runs the step. */
+  function withInvited(
+    step: (owner: Tab, invited: Tab, url: string) => Promise<void>,
+  ): Promise<void> {
     write('vite.config.mjs', https);
     write('list.js', list);
     write('options.js', options);
@@ -303,7 +311,19 @@ describe('the tutorial', () => {
       await press(stranger, 'Accept the invitation');
       await stranger.page.getByRole('alert').getByText('used up').waitFor();
       await stranger.close();
+      await step(owner, invited, url);
+    });
+  }
 
+  it('admits one person by invitation', () =>
+    withInvited(async (owner, invited) => {
+      await invited.close();
+      await owner.close();
+    }));
+
+  // services/access/recovery.test.ts admits the people of a restored backup.
+  long(it)('restores the list and the invited person from a backup', () =>
+    withInvited(async (owner, invited, url) => {
       const [file] = await Promise.all([
         owner.page.waitForEvent('download'),
         press(owner, 'Back up'),
@@ -320,6 +340,6 @@ describe('the tutorial', () => {
       await add(invited, 'oil');
       await shows(restored, 'jam,oil,tea');
       await Promise.all([invited.close(), restored.close()]);
-    });
-  });
+    }),
+  );
 });
