@@ -67,7 +67,7 @@ class BoardTab {
   }
 }
 
-// task-board.node.test.ts has the same tools, and tabs/browsers/webkit.test.ts opens the data of closed tabs.
+// task-board.node.test.ts has the same tools, and testing/in-page.page.test.ts opens the data of tabs that have ended.
 long(describe)('a task board with React, StrictMode and Vite', () => {
   let installed: ServedProject;
   before(async () => {
