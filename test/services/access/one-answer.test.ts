@@ -9,6 +9,7 @@ import {
   type Query,
 } from '../../../src/services/collections/index.ts';
 import { codeOf } from '../../support/errors.ts';
+import { long } from '../../support/scale.ts';
 import { allowWarning, expectWarning } from '../../support/warnings.ts';
 import { Club, type Post } from './club.ts';
 
@@ -106,60 +107,65 @@ describe("a client's query", () => {
   allowWarning(SCAN);
 
   for (const scope of ['groups', 'a field', 'a field without an index', 'nothing'] as const) {
-    it(`has the rows, order and cursors of a peer and of its copy, with a scope of ${scope}`, () =>
-      withBills(scope, async ({ club, mine, clients, stores, homes }) => {
-        const queries: [conditions: object, order: string[]][] = [
-          [{}, []],
-          [{ id: { from: 'c' } }, []],
-          [{ id: { in: ['g', 'a', 'b!', 'd'] } }, ['day']],
-          [{ payer: 'ann' }, []],
-          [{ payer: { in: ['ann', 'Bob'] } }, []],
-          [{}, ['day']],
-          [{}, ['code']],
-          [{}, ['folded(payer)', 'day']],
-          [{ day: { from: 6 } }, ['day']],
-          [{ home: homes[0] }, []],
-          [{ home: { in: homes } }, []],
-          [{ tags: { has: 'food' } }, []],
-          [{ tags: { has: 'food' } }, ['day']],
-          [{ tags: { has: 'food' }, payer: 'ann' }, []],
-        ];
-        for (const [conditions, order] of queries) {
-          for (const reverse of [false, true]) {
-            const title = JSON.stringify([conditions, order, reverse]);
-            const ask = (bills: Pick<Bills, 'where'>, scan = false) =>
-              bills.where(conditions, { scan }).orderBy(order as never, { reverse });
-            const pages = await pagesOf(ask(mine, true));
-            const ids = pages.map(([keys]) => keys).join('');
-            for (const [at, bills] of clients.entries()) {
-              const query = ask(bills);
-              expect(await pagesOf(query), title).to.deep.equal(pages);
-              expect(await pagesOf(query, { consistency: 'linearizable' }), title).to.deep.equal(
-                pages,
-              );
-              expect([idsOf(await query.all()), await query.count()], title).to.deep.equal([
-                ids,
-                ids.length,
-              ]);
-              if (reverse) continue;
-              const shown: string[] = [];
-              const stops = [
-                query.observe(rows => (shown[0] = idsOf(rows)), { size: 3 }),
-                live(stores[at], tx => ask(bills.in(tx) as never).all()).subscribe(
-                  ({ value }) => value && (shown[1] = idsOf(value)),
-                ),
-              ];
-              await club.until(() => shown[0] !== undefined && shown[1] !== undefined);
-              expect(shown, title).to.deep.equal([ids.slice(0, 3), ids]);
-              for (const stop of stops) stop();
+    // Groups and a field without an index are the harder scopes.
+    const declare = scope === 'a field' || scope === 'nothing' ? long(it) : it;
+    declare(
+      `has the rows, order and cursors of a peer and of its copy, with a scope of ${scope}`,
+      () =>
+        withBills(scope, async ({ club, mine, clients, stores, homes }) => {
+          const queries: [conditions: object, order: string[]][] = [
+            [{}, []],
+            [{ id: { from: 'c' } }, []],
+            [{ id: { in: ['g', 'a', 'b!', 'd'] } }, ['day']],
+            [{ payer: 'ann' }, []],
+            [{ payer: { in: ['ann', 'Bob'] } }, []],
+            [{}, ['day']],
+            [{}, ['code']],
+            [{}, ['folded(payer)', 'day']],
+            [{ day: { from: 6 } }, ['day']],
+            [{ home: homes[0] }, []],
+            [{ home: { in: homes } }, []],
+            [{ tags: { has: 'food' } }, []],
+            [{ tags: { has: 'food' } }, ['day']],
+            [{ tags: { has: 'food' }, payer: 'ann' }, []],
+          ];
+          for (const [conditions, order] of queries) {
+            for (const reverse of [false, true]) {
+              const title = JSON.stringify([conditions, order, reverse]);
+              const ask = (bills: Pick<Bills, 'where'>, scan = false) =>
+                bills.where(conditions, { scan }).orderBy(order as never, { reverse });
+              const pages = await pagesOf(ask(mine, true));
+              const ids = pages.map(([keys]) => keys).join('');
+              for (const [at, bills] of clients.entries()) {
+                const query = ask(bills);
+                expect(await pagesOf(query), title).to.deep.equal(pages);
+                expect(await pagesOf(query, { consistency: 'linearizable' }), title).to.deep.equal(
+                  pages,
+                );
+                expect([idsOf(await query.all()), await query.count()], title).to.deep.equal([
+                  ids,
+                  ids.length,
+                ]);
+                if (reverse) continue;
+                const shown: string[] = [];
+                const stops = [
+                  query.observe(rows => (shown[0] = idsOf(rows)), { size: 3 }),
+                  live(stores[at], tx => ask(bills.in(tx) as never).all()).subscribe(
+                    ({ value }) => value && (shown[1] = idsOf(value)),
+                  ),
+                ];
+                await club.until(() => shown[0] !== undefined && shown[1] !== undefined);
+                expect(shown, title).to.deep.equal([ids.slice(0, 3), ids]);
+                for (const stop of stops) stop();
+              }
             }
           }
-        }
-        for (const bills of [mine, ...clients]) {
-          const page = bills.where({}, { scan: true }).orderBy('day').page({ after: 'nonsense' });
-          expect(await codeOf(page)).to.equal('invalid-argument');
-        }
-      }));
+          for (const bills of [mine, ...clients]) {
+            const page = bills.where({}, { scan: true }).orderBy('day').page({ after: 'nonsense' });
+            expect(await codeOf(page)).to.equal('invalid-argument');
+          }
+        }),
+    );
   }
 
   it('without an order has that of the index which its scope completes', () =>

@@ -18,7 +18,8 @@ describe('clients in a storm', () => {
     });
   }
 
-  it('repeat the run of a seed', async () => {
+  // testing/simulated-device.test.ts repeats the run of a client.
+  long(it)('repeat the run of a seed', async () => {
     expect(await runFirst()).to.deep.equal(await runStorm(1));
   });
 

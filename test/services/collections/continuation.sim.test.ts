@@ -93,7 +93,8 @@ async function diverge(
 }
 
 describe('a collection whose network has continued without its majority', () => {
-  it('keeps the changes of both sides when both have added enough rows to split a run', () =>
+  // The next test is the harder form of this one.
+  long(it)('keeps the changes of both sides when both have added enough rows to split a run', () =>
     diverge(100, {
       async continuing(side) {
         await side.update(1, 80, 90, 95);
@@ -107,7 +108,8 @@ describe('a collection whose network has continued without its majority', () => 
         await side.update(84, 90, 96);
         await side.delete(4, 85, 95);
       },
-    }));
+    }),
+  );
 
   it('keeps the writes of both sides when the continuing one had to split a run too', () =>
     diverge(20, {

@@ -7,6 +7,7 @@ import {
   type PartitionStore,
 } from '../../../src/services/collections/index.ts';
 import { errorOf } from '../../support/errors.ts';
+import { long } from '../../support/scale.ts';
 import { World } from '../../support/world.ts';
 import { describeInLabs } from './labs.ts';
 import { until } from './tasks.ts';
@@ -168,7 +169,8 @@ describe('the condition in', () => {
     });
   });
 
-  it('gives the same rows to clients and from offline copies', () => {
+  // access/one-answer.test.ts compares such queries of clients and of their copies.
+  long(it)('gives the same rows to clients and from offline copies', () => {
     const world = new World({ slotCount: 2 });
     return world.sim.drive(async () => {
       const ring = await world.join();

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import * as v from 'valibot';
 import { collection, type PartitionStore } from '../../../src/services/collections/index.ts';
+import { long } from '../../support/scale.ts';
 import { MemoryStore } from './memory-store.ts';
 
 const ROW = v.object({ id: v.number(), a: v.number(), b: v.number() });
@@ -72,17 +73,22 @@ describe('insertAll beside a reader of its runs, while these are still empty', (
   ] as const;
 
   for (const [name, given] of CASES) {
-    it(`makes room again after a query has dropped them, for ${name} than a partition holds`, async () => {
-      const store = new MemoryStore({ hasBatches: true, hasLargeTransactions: true });
-      const read = collection(store, 'rows');
-      await read.ready();
-      const { tab, runs } = importingTab(store, () => read.where({}).count());
+    // The case with more bytes has the same story.
+    const declare = name === 'more rows' ? long(it) : it;
+    declare(
+      `makes room again after a query has dropped them, for ${name} than a partition holds`,
+      async () => {
+        const store = new MemoryStore({ hasBatches: true, hasLargeTransactions: true });
+        const read = collection(store, 'rows');
+        await read.ready();
+        const { tab, runs } = importingTab(store, () => read.where({}).count());
 
-      assert.equal(await collection(tab, 'rows').insertAll(given), given.length);
+        assert.equal(await collection(tab, 'rows').insertAll(given), given.length);
 
-      assert.ok(runs.leftCount < runs.madeCount / 4, JSON.stringify(runs));
-      assert.equal(await read.where({}).count(), given.length);
-    });
+        assert.ok(runs.leftCount < runs.madeCount / 4, JSON.stringify(runs));
+        assert.equal(await read.where({}).count(), given.length);
+      },
+    );
   }
 
   it('keeps them during a recount of attachments, which follows the first opening', async () => {

@@ -6,6 +6,7 @@ import { collection, outbox, type Attachment } from '../../../src/services/colle
 import { openFiles, type Files } from '../../../src/services/files/index.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
 import { codeOf, DAY_MS, inHome, isRunner, type Home } from '../../runtime/vault/home.ts';
+import { long } from '../../support/scale.ts';
 import { until } from '../../support/world.ts';
 import { bytesOf, isSame, PIECE_BYTES, sample } from './world.ts';
 
@@ -350,7 +351,9 @@ describe('files in a vault', () => {
   );
 
   for (const hasRoom of [true, false]) {
-    it(
+    // The vault without room is the harder case.
+    const declare = hasRoom ? long(it) : it;
+    declare(
       `keeps a new device's photo from just after the folder was put back, in a vault ${hasRoom ? 'with' : 'without'} room`,
       inHome(async home => {
         const { sim } = home;

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { JOIN, until } from '../../../bench/management/framework/tabs.ts';
 import { manage, type Manager, type QueryResult } from '../../../src/services/management/index.ts';
 import { FAULT_KINDS } from '../../../src/simulation/index.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { long, seedsTo } from '../../support/scale.ts';
 import { Storm } from '../../support/storm.ts';
 import { basicsOf } from './knob.ts';
 
@@ -47,8 +47,9 @@ function count(
 /**
  * Goal: hosts that overlap never decide twice on the same state, and management recovers by itself. Method: five tabs
  * run a counting loop and a query under all faults; each number must belong to one action.
+ * ring-loops.test.ts has scripted changes of the host.
  */
-describe('management in a storm', () => {
+long(describe)('management in a storm', () => {
   let replacedCount = 0;
   after(() => void expect(replacedCount, 'runs in which the host was replaced').to.be.above(0));
 

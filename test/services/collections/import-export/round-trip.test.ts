@@ -8,7 +8,7 @@ import {
   importFile,
   type StandardSchema,
 } from '../../../../src/services/collections/index.ts';
-import { isLong } from '../../../support/scale.ts';
+import { isLong, long } from '../../../support/scale.ts';
 import { MemoryStore } from '../memory-store.ts';
 
 /*
@@ -110,7 +110,9 @@ const VALIDATORS: Readonly<Record<string, (schemas: Schemas) => StandardSchema>>
 
 describe('importing an export', () => {
   for (const [name, validatorOf] of Object.entries(VALIDATORS)) {
-    it(`gives the same rows with ${name} (seed 32)`, async () => {
+    // The transform of the whole row uses Zod too.
+    const declare = name === 'Zod' ? long(it) : it;
+    declare(`gives the same rows with ${name} (seed 32)`, async () => {
       let markedCount = 0;
       const property = fc.property(scenario, format, async ({ schemas, rows }, options) => {
         const row = validatorOf(schemas);

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
-import { isLong } from '../../../support/scale.ts';
+import { isLong, long } from '../../../support/scale.ts';
 import { runManyRows } from './many-rows.ts';
 import { runStorm } from './storm.ts';
 
 /** A few runs of each kind; `npm run sim -- collections` makes hundreds, and larger ones. */
 describe('collections on simulated peers', () => {
   for (const seed of isLong ? [9, 10, 8] : [9]) {
-    it(`keep their indexes right in a storm (seed ${seed})`, async () => {
+    // rules/storm.test.ts checks the answers of indexes under the same faults.
+    long(it)(`keep their indexes right in a storm (seed ${seed})`, async () => {
       const report = await runStorm(seed);
       assert.deepEqual(report.violations, []);
       for (const [name, count] of Object.entries(report.counts)) assert.ok(count > 0, `no ${name}`);

@@ -6,6 +6,7 @@ import {
   sql,
   type PartitionStore,
 } from '../../../../src/services/collections/index.ts';
+import { long } from '../../../support/scale.ts';
 import { withRings } from '../../../support/world.ts';
 import { delayReports } from '../late-reports.ts';
 import { MODES, Site } from './site.ts';
@@ -29,7 +30,9 @@ function open(store: PartitionStore, offline = false) {
 
 for (const mode of MODES) {
   describe(`reads of ${mode.name}`, () => {
-    it('see all of a transaction or none of it', () =>
+    // The cases of a peer and of an offline client cover both stores, and reads with and without a copy.
+    const declare = mode.isClient === mode.offline ? it : long(it);
+    declare('see all of a transaction or none of it', () =>
       Site.run(mode, async site => {
         const own = open(site.office);
         const rows = Array.from({ length: COUNT }, (_, id) => ({ id, cents: 0, rank: id }));
@@ -69,7 +72,8 @@ for (const mode of MODES) {
         }
         writing.abort();
         await moves;
-      }));
+      }),
+    );
   });
 }
 

@@ -123,7 +123,9 @@ describe('a poll', function () {
     const among = isCrowd ? 'in a crowd' : 'among a few tabs';
     const indexed = { indexes: { byChoice: ['choice'] } } as const;
 
-    it(`leaves a new index to one tab ${among}, so that no vote waits behind the others`, () =>
+    const declare = isCrowd ? it : long(it);
+
+    declare(`leaves a new index to one tab ${among}, so that no vote waits behind the others`, () =>
       inPoll({ isCrowd }, async poll => {
         const { sim, world, phones } = poll;
         const shows = watchVotes(poll);
@@ -144,9 +146,9 @@ describe('a poll', function () {
           type === 'transaction.askTurn' && text.includes('votes/build');
         const builders = new Set(sent.filter(isBuilding).map(({ from }) => from));
         expect(builders.size).to.be.at.most(1);
-      }));
+      }),
+    );
 
-    const declare = isCrowd ? it : long(it);
     declare(`finishes that index ${among} if its tab crashes`, () =>
       inPoll({ isCrowd }, async poll => {
         const { sim, world, teacher } = poll;

@@ -42,7 +42,8 @@ describe('the balance loop in spread placement', () => {
 });
 
 describe('the reliability loop in spread placement', () => {
-  it('makes a pausing tab a guest, and lets it return when it is calm', () => {
+  // 'demote a pausing owner' has the same story in compact placement.
+  long(it)('makes a pausing tab a guest, and lets it return when it is calm', () => {
     // A tab can be spared only among more tabs than replicas.
     const world = new ManagedTabs(
       { seed: 1, degree: 4 },
