@@ -31,7 +31,6 @@ describe("a team's month", () => {
 
 /* More seeds: `npm run sim -- month --no-peer --count 200`. */
 describe('a month of meetings without an always-on peer', () => {
-  // In ../founding/founding.sim.test.ts, devices also come and go without such a peer.
   // Seed 15 has tabs of the last release, and changes the placement.
   for (const [seed, placement] of [
     [1, 'auto'],
@@ -39,7 +38,8 @@ describe('a month of meetings without an always-on peer', () => {
     [2, 'spread'],
     [3, 'auto'],
   ] as const) {
-    long(it)(
+    const declare = seed === 1 ? it : long(it);
+    declare(
       `loses no confirmed write, and goes on when the team is back (${placement}, seed ${seed})`,
       async () => {
         const { violations, counts } = await runMeetings(seed, { placement });

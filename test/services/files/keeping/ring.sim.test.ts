@@ -2,14 +2,13 @@ import { expect } from 'chai';
 import { TabringError } from '../../../../src/index.ts';
 import type { MemoryVolume } from '../../../../src/services/files/index.ts';
 import { codesOf } from '../../../support/errors.ts';
-import { long, seedsTo } from '../../../support/scale.ts';
+import { seedsTo } from '../../../support/scale.ts';
 import { bytesOf, codeOf, isSame, sample, simulateFiles } from '../world.ts';
 import { runOnRing } from './on-ring.ts';
 
 describe('keeping files (simulated)', () => {
   for (const seed of seedsTo(2)) {
-    // month.test.ts has these faults on a model of the ring.
-    long(it)(`survives a merge and faults, and leaves no garbage (seed ${seed})`, async () => {
+    it(`survives a merge and faults, and leaves no garbage (seed ${seed})`, async () => {
       const { violations, counts } = await runOnRing(seed);
       expect(violations).to.eql([]);
       expect(counts).to.include.keys('merges', 'droppedApart', 'survivors', 'deleted');

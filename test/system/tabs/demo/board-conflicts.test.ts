@@ -177,71 +177,62 @@ async function deleteCard(tab: Tab, title: string): Promise<void> {
   await card(tab, title).waitFor({ state: 'detached' });
 }
 
-/** Resolves to the tabs of Ann and Bob, once Ann's offline changes are committed or rejected. */
-async function meetAfterOfflineChanges(browser: TabBrowser, lab: Lab): Promise<[Tab, Tab]> {
-  // The first page links to this fragment.
-  const ann = await browser.openTab(`/demo/tasks/index.html?signaling=${lab.signaling.url}#new`);
-  const titles = ['Paint', 'Sweep', 'Cook', 'Shop', 'Wash', 'Mend'];
-  for (const title of titles) await addCard(ann, 'To do', title);
-  await untilBoard(ann, { 'To do': titles, Doing: [], Done: [] });
-  const address = ann.page.url();
-
-  // Ann is offline. Her changes of "Wash" and "Mend" build on each other, and meet none of Bob's.
-  await lab.stopSignaling();
-  await move(ann, 'Paint', 'Doing');
-  await attach(ann, 'Sweep', await ann.page.screenshot());
-  await deleteCard(ann, 'Cook');
-  await rename(ann, 'Shop', 'Shop for two');
-  await move(ann, 'Wash', 'Doing');
-  await move(ann, 'Wash', 'Done');
-  await enter(card(ann, 'Mend').getByLabel('Comment'), 'No need');
-  await card(ann, 'Mend').getByText('No need').waitFor();
-  await deleteCard(ann, 'Mend');
-  await ann.page.getByText('8 changes waiting').waitFor();
-  await ann.page.goto('about:blank');
-  await lab.startSignaling();
-
-  const bob = await browser.openTab(address, await browser.newContext());
-  await move(bob, 'Paint', 'Doing');
-  await move(bob, 'Paint', 'Done');
-  await attach(bob, 'Sweep', await readFile(join(ROOT, 'demo/ring-of-nine-tabs.png')));
-  await enter(card(bob, 'Cook').getByLabel('Comment'), 'For six');
-  await card(bob, 'Cook').getByText('For six').waitFor();
-  await rename(bob, 'Shop', 'Shop for six');
-  await rename(bob, 'Wash', 'Wash up');
-  const kept = ['Sweep', 'Cook', 'Shop for six'];
-  await untilBoard(bob, { 'To do': [...kept, 'Wash up', 'Mend'], Doing: [], Done: ['Paint'] });
-
-  await ann.page.goto(address);
-  for (const told of [
-    /Move “Paint”\s+Somebody has moved it to “Done”/,
-    /Attach a picture to “Sweep”\s+Somebody has changed its picture/,
-    /Delete “Cook”\s+Somebody has added the comment “For six”/,
-    /“Shop for two”\s+Somebody has changed its title to “Shop for six”/,
-  ]) {
-    await ann.page.locator('[part=rejected]', { hasText: told }).waitFor();
-  }
-  // Both have put a card into the empty list "Done", so the two have one place, and their random ids decide.
-  await bob.page.getByRole('region', { name: 'Done' }).getByLabel('Wash up').waitFor();
-  await deleteCard(bob, 'Wash up');
-  for (const tab of [ann, bob]) {
-    await untilBoard(tab, { 'To do': kept, Doing: [], Done: ['Paint'] });
-  }
-  assert.equal(await ann.page.locator('[part=rejected]').count(), 4);
-  await assertAccessible(ann.page, 'the task board with rejected changes');
-  return [ann, bob];
-}
-
 describe('a shared task board', () => {
-  it('rejects offline changes of what their author has not seen', () =>
+  it('rejects offline changes of what their author has not seen, and has a read link that any member withdraws', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {
-      await meetAfterOfflineChanges(browser, lab);
-    }));
+      // The first page links to this fragment.
+      const ann = await browser.openTab(
+        `/demo/tasks/index.html?signaling=${lab.signaling.url}#new`,
+      );
+      const titles = ['Paint', 'Sweep', 'Cook', 'Shop', 'Wash', 'Mend'];
+      for (const title of titles) await addCard(ann, 'To do', title);
+      await untilBoard(ann, { 'To do': titles, Doing: [], Done: [] });
+      const address = ann.page.url();
 
-  // In `services/read-links.test.ts`, one member withdraws the link of another.
-  long(it)('has a read link that any member withdraws', () =>
-    withBrowser(NO_GRACE, async (browser, lab) => {
-      const [ann, bob] = await meetAfterOfflineChanges(browser, lab);
+      // Ann is offline. Her changes of "Wash" and "Mend" build on each other, and meet none of Bob's.
+      await lab.stopSignaling();
+      await move(ann, 'Paint', 'Doing');
+      await attach(ann, 'Sweep', await ann.page.screenshot());
+      await deleteCard(ann, 'Cook');
+      await rename(ann, 'Shop', 'Shop for two');
+      await move(ann, 'Wash', 'Doing');
+      await move(ann, 'Wash', 'Done');
+      await enter(card(ann, 'Mend').getByLabel('Comment'), 'No need');
+      await card(ann, 'Mend').getByText('No need').waitFor();
+      await deleteCard(ann, 'Mend');
+      await ann.page.getByText('8 changes waiting').waitFor();
+      await ann.page.goto('about:blank');
+      await lab.startSignaling();
+
+      const bob = await browser.openTab(address, await browser.newContext());
+      await move(bob, 'Paint', 'Doing');
+      await move(bob, 'Paint', 'Done');
+      await attach(bob, 'Sweep', await readFile(join(ROOT, 'demo/ring-of-nine-tabs.png')));
+      await enter(card(bob, 'Cook').getByLabel('Comment'), 'For six');
+      await card(bob, 'Cook').getByText('For six').waitFor();
+      await rename(bob, 'Shop', 'Shop for six');
+      await rename(bob, 'Wash', 'Wash up');
+      const kept = ['Sweep', 'Cook', 'Shop for six'];
+      await untilBoard(bob, { 'To do': [...kept, 'Wash up', 'Mend'], Doing: [], Done: ['Paint'] });
+
+      await ann.page.goto(address);
+      for (const told of [
+        /Move “Paint”\s+Somebody has moved it to “Done”/,
+        /Attach a picture to “Sweep”\s+Somebody has changed its picture/,
+        /Delete “Cook”\s+Somebody has added the comment “For six”/,
+        /“Shop for two”\s+Somebody has changed its title to “Shop for six”/,
+      ]) {
+        await ann.page.locator('[part=rejected]', { hasText: told }).waitFor();
+      }
+      // Both have put a card into the empty list "Done", so the two have one place, and their random ids decide.
+      await bob.page.getByRole('region', { name: 'Done' }).getByLabel('Wash up').waitFor();
+      await deleteCard(bob, 'Wash up');
+      for (const tab of [ann, bob]) {
+        await untilBoard(tab, { 'To do': kept, Doing: [], Done: ['Paint'] });
+      }
+      assert.equal(await ann.page.locator('[part=rejected]').count(), 4);
+      await assertAccessible(ann.page, 'the task board with rejected changes');
+
       for (const { page } of [ann, bob]) {
         await page.getByRole('button', { name: 'Copy a read-only link' }).click();
         await page.getByLabel('Read-only link').waitFor();
@@ -260,6 +251,5 @@ describe('a shared task board', () => {
       for (const { page } of [ann, bob]) {
         await page.getByLabel('Read-only link').waitFor({ state: 'detached' });
       }
-    }),
-  );
+    }));
 });

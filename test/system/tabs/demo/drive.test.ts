@@ -8,7 +8,6 @@ import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import type { RingDrive } from '../../../../src/apps/drive/elements/index.ts';
 import { unzip } from '../../../apps/drive/world.ts';
 import { temporaryFolder } from '../../../support/runner/built.ts';
-import { long } from '../../../support/scale.ts';
 import { assertAccessible } from '../accessible.ts';
 import { button } from '../controls.ts';
 import { Lab, NO_GRACE, type TabBrowser } from '../harness.ts';
@@ -207,8 +206,7 @@ describe('the demo', () => {
     await bob.getByText('Moved 2 items back.').waitFor();
   });
 
-  // `files/drive-layers.test.ts` restores a backup in a new profile.
-  long(it)('backs a folder up, and restores it in another browser', async () => {
+  it('backs a folder up, and restores it in another browser', async () => {
     // A backup needs two other browsers, so the third one is opened first.
     const [owner, fresh] = [bob, await visitDrive()];
     await owner.getByLabel('Account', { exact: true }).fill('cat');

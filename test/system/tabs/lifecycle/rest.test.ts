@@ -71,8 +71,7 @@ const untilResting = (tab: Tab) =>
   tab.waitFor(() => Boolean(window.ring!.snapshot().counters['rest.beats']), CALM);
 
 describe('tabs at rest', { concurrency: 2 }, () => {
-  // `runtime/vault/rest.sim` counts the events of resting tabs, and crashes their runner.
-  long(it)('hardly wake their pages, and write after their runner has crashed', () =>
+  it('hardly wake their pages, and write after their runner has crashed', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {
       const ann = await open(browser, lab);
       const bob = await open(browser, lab);
@@ -99,8 +98,7 @@ describe('tabs at rest', { concurrency: 2 }, () => {
           return value;
         });
       assert.equal(await bob.evaluate(write), 'of Ann and Bob');
-    }),
-  );
+    }));
 
   // `runtime/vault/rest.sim` has the same story.
   long(it)('wake for a tab of the last release, and both work', () =>

@@ -90,8 +90,7 @@ describe('a suspended tab that keeps its locks', { concurrency: 2 }, () => {
     // An adopted peer that is not the holder would leave, unless its tab is awaited.
     ['in spread placement', betweenTransactions, 'spread'],
   ] as const) {
-    // `simulation/holder` has the default placement, and `runtime/store/fencing.page` the interrupted write.
-    (placement === 'auto' ? long(it) : it)(
+    (when === 'during a write' ? it : long(it))(
       `is adopted by its sibling ${when}, and gets its peer back when it wakes up`,
       () =>
         withBrowser({ signaling: true, profile: true }, async (browser, lab) => {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { long } from '../../../support/scale.ts';
 import { WEBRTC_ONLY, withBrowser, type Tab } from '../harness.ts';
 import { get, idOf, openPeer, put, untilPerfect, withServer } from '../rings.ts';
 
@@ -43,8 +42,7 @@ function untilRelayed(tab: Tab, hub: string, count: number) {
 }
 
 describe('browsers that reach only one member, and a server without tunnels', () => {
-  // `core/peer/relays` forms a ring through one member, and replaces a relayed link.
-  long(it)('form a closed ring through it, and link directly once they can', () =>
+  it('form a closed ring through it, and link directly once they can', () =>
     withBrowser(WEBRTC_ONLY, async (browser, lab) => {
       const options = { ...withServer(lab), role: 'member', secret: 'only the family' };
       const hub = await openPeer(browser, options);
@@ -85,6 +83,5 @@ describe('browsers that reach only one member, and a server without tunnels', ()
       for (const tab of homes) await untilRelayed(tab, hubId, 0);
       await put(second, 'after', 'direct');
       assert.equal(await get(first, 'after'), 'direct');
-    }),
-  );
+    }));
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { isLong, long } from '../../../support/scale.ts';
+import { isLong } from '../../../support/scale.ts';
 import { withLab, type Tab } from '../harness.ts';
 import { get, openPeer, untilPerfect, withServer } from '../rings.ts';
 
@@ -37,37 +37,33 @@ function readsOf(tab: Tab): Promise<{ plain: number; transaction: number }> {
 }
 
 describe('transactions in a browser with a standby copy', () => {
-  // `api/copy-reads` counts the round trips in both places.
-  long(it)(
-    'read keys and ranges without asking other browsers, in the holder and in its sibling',
-    () =>
-      withLab({ signaling: ['--no-tunnels'] }, async lab => {
-        const options = { ...withServer(lab), role: 'member', replicationDegree: String(DEGREE) };
-        const browser = await lab.launch();
-        const owners: Tab[] = [];
-        while (owners.length < DEGREE) {
-          owners.push(await openPeer(browser, options, await browser.newContext()));
-        }
-        const context = await browser.newContext();
-        const holder = await openPeer(browser, options, context);
-        const sibling = await openPeer(browser, options, context);
-        await untilPerfect([...owners, holder, sibling]);
-        let count = 0;
-        for (const tab of [holder, sibling]) {
-          await holder.waitFor(
-            async (wanted: number) =>
-              window.ring?.snapshot().standby?.isCurrent === true &&
-              ((await window.ring.get('tally', { consistency: 'local' })) ?? 0) === wanted,
-            { arg: count, what: 'the copy is current', timeoutMs: 60_000 },
-          );
-          const all = [];
-          for (let i = 0; i < 5; i++) all.push(await readsOf(tab));
-          count += all.length;
-          // A transaction that meets a moving cell, or a busy holder, rightly asks a majority.
-          const isLocal = all.some(({ plain, transaction }) => plain > 0 && transaction === 0);
-          assert.ok(isLocal, JSON.stringify(all));
-        }
-        assert.equal(await get(owners[0]!, 'tally'), count);
-      }),
-  );
+  it('read keys and ranges without asking other browsers, in the holder and in its sibling', () =>
+    withLab({ signaling: ['--no-tunnels'] }, async lab => {
+      const options = { ...withServer(lab), role: 'member', replicationDegree: String(DEGREE) };
+      const browser = await lab.launch();
+      const owners: Tab[] = [];
+      while (owners.length < DEGREE) {
+        owners.push(await openPeer(browser, options, await browser.newContext()));
+      }
+      const context = await browser.newContext();
+      const holder = await openPeer(browser, options, context);
+      const sibling = await openPeer(browser, options, context);
+      await untilPerfect([...owners, holder, sibling]);
+      let count = 0;
+      for (const tab of [holder, sibling]) {
+        await holder.waitFor(
+          async (wanted: number) =>
+            window.ring?.snapshot().standby?.isCurrent === true &&
+            ((await window.ring.get('tally', { consistency: 'local' })) ?? 0) === wanted,
+          { arg: count, what: 'the copy is current', timeoutMs: 60_000 },
+        );
+        const all = [];
+        for (let i = 0; i < 5; i++) all.push(await readsOf(tab));
+        count += all.length;
+        // A transaction that meets a moving cell, or a busy holder, rightly asks a majority.
+        const isLocal = all.some(({ plain, transaction }) => plain > 0 && transaction === 0);
+        assert.ok(isLocal, JSON.stringify(all));
+      }
+      assert.equal(await get(owners[0]!, 'tally'), count);
+    }));
 });

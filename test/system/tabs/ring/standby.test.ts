@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { long } from '../../../support/scale.ts';
 import { withLab, type Tab } from '../harness.ts';
 import { get, openPeer, put, untilPerfect, withServer } from '../rings.ts';
 
@@ -16,8 +15,7 @@ function untilKept(tab: Tab, key: string, value: string | null): Promise<unknown
 }
 
 describe('the standby copy of a member that is no owner', () => {
-  // `core/replication/standby/standby.sim` reloads a member with a copy, and continues from one.
-  long(it)('survives a reload, and is continued when the owners have vanished', () =>
+  it('survives a reload, and is continued when the owners have vanished', () =>
     withLab({ signaling: true }, async lab => {
       const options = { ...withServer(lab), role: 'member' };
       const [there, here] = [await lab.launch(), await lab.launch({ profile: true })];
@@ -46,6 +44,5 @@ describe('the standby copy of a member that is no owner', () => {
       await last.page.getByRole('button', { name: 'Continue without them' }).press('Enter');
       await last.page.getByText('Continuing without the others').waitFor();
       assert.deepEqual([await get(last, 'kept'), await get(last, 'deleted')], ['value', undefined]);
-    }),
-  );
+    }));
 });

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { long } from '../../../support/scale.ts';
 import { NO_GRACE, withBrowser, type Lab, type Tab, type TabBrowser } from '../harness.ts';
 import { deviceLater } from '../later.ts';
 
@@ -21,54 +20,47 @@ async function visit(browser: TabBrowser, lab: Lab, name: string, days = 0): Pro
 }
 
 describe('the history', () => {
-  // `collections/history/vault.sim.test.ts` gives a deleted event back after 60 days.
-  long(it)(
-    'shows a new device who has deleted an event 60 days ago, and brings all of it back',
-    () =>
-      withBrowser(NO_GRACE, async (browser, lab) => {
-        const ann = await visit(browser, lab, 'Ann');
-        await ann.page.getByText('No changes yet.').waitFor();
-        await run(
-          ann,
-          `(async () => {
+  it('shows a new device who has deleted an event 60 days ago, and brings all of it back', () =>
+    withBrowser(NO_GRACE, async (browser, lab) => {
+      const ann = await visit(browser, lab, 'Ann');
+      await ann.page.getByText('No changes yet.').waitFor();
+      await run(
+        ann,
+        `(async () => {
           const { id, size } = await files.add(new Blob(['a photo'.repeat(20_000)]));
           await events.insert({ id: 'party', title: '${TITLE}', photo: { id, size } });
           const names = Array.from({ length: 20 }, (_, at) => 'guest ' + at);
           await signups.insertAll(names.map(name => ({ id: name, event: 'party', name })));
         })()`,
-        );
-        await ann.close();
+      );
+      await ann.close();
 
-        const bob = await visit(browser, lab, '<b>Bob</b>');
-        await run(
-          bob,
-          `events.localRows().then(() => events.delete('party')).then(() => box.flush())`,
-        );
-        await bob.close();
+      const bob = await visit(browser, lab, '<b>Bob</b>');
+      await run(
+        bob,
+        `events.localRows().then(() => events.delete('party')).then(() => box.flush())`,
+      );
+      await bob.close();
 
-        const cy = await visit(browser, lab, 'Cy', 60);
-        const entries = cy.page.getByRole('listitem');
-        const deletion = entries.filter({ hasText: `Deleted “${TITLE}”, with 20 more items` });
-        await deletion.getByText('<b>Bob</b>').waitFor();
-        const ageMs = await run(
-          cy,
-          'log.page().then(({ entries }) => Date.now() - entries[0].atMs)',
-        );
-        assert.equal(Math.round(Number(ageMs) / 86_400_000), 60);
-        assert.equal(await cy.page.locator('ring-history img').count(), 0);
-        await cy.page.keyboard.press('Tab');
-        await cy.page.keyboard.press('Enter');
-        await deletion.getByText('Taken back').waitFor();
-        assert.ok(await deletion.evaluate(item => item.matches(':focus')), 'the focus stays');
-        assert.match(await entries.first().innerText(), /^Restored .*\s+Cy took a change back/);
-        assert.equal(await run(cy, `signups.where({ event: 'party' }).count()`), 20);
-        const photo = await run(cy, `events.file('party', 'photo').then(blob => blob.text())`);
-        assert.equal(photo, 'a photo'.repeat(20_000));
+      const cy = await visit(browser, lab, 'Cy', 60);
+      const entries = cy.page.getByRole('listitem');
+      const deletion = entries.filter({ hasText: `Deleted “${TITLE}”, with 20 more items` });
+      await deletion.getByText('<b>Bob</b>').waitFor();
+      const ageMs = await run(cy, 'log.page().then(({ entries }) => Date.now() - entries[0].atMs)');
+      assert.equal(Math.round(Number(ageMs) / 86_400_000), 60);
+      assert.equal(await cy.page.locator('ring-history img').count(), 0);
+      await cy.page.keyboard.press('Tab');
+      await cy.page.keyboard.press('Enter');
+      await deletion.getByText('Taken back').waitFor();
+      assert.ok(await deletion.evaluate(item => item.matches(':focus')), 'the focus stays');
+      assert.match(await entries.first().innerText(), /^Restored .*\s+Cy took a change back/);
+      assert.equal(await run(cy, `signups.where({ event: 'party' }).count()`), 20);
+      const photo = await run(cy, `events.file('party', 'photo').then(blob => blob.text())`);
+      assert.equal(photo, 'a photo'.repeat(20_000));
 
-        await entries.last().getByRole('button', { name: 'Take back' }).click();
-        await entries.last().getByRole('alert').getByText('Other items refer to it.').waitFor();
-      }),
-  );
+      await entries.last().getByRole('button', { name: 'Take back' }).click();
+      await entries.last().getByRole('alert').getByText('Other items refer to it.').waitFor();
+    }));
 
   it('shows an import as one line, takes it back, and says when entries were dropped for room', () =>
     withBrowser(
