@@ -13,7 +13,7 @@ const { resultsPath, files } = runnerArguments();
 /** With `--long`, one test may run many seeds, or a thousand peers. */
 const TEST_TIMEOUT_MS = isLong ? 30 * 60_000 : 60_000;
 
-const { EVENT_TEST_PASS, EVENT_TEST_FAIL, EVENT_TEST_PENDING, EVENT_RUN_END } =
+const { EVENT_TEST_PASS, EVENT_TEST_FAIL, EVENT_TEST_PENDING, EVENT_HOOK_END, EVENT_RUN_END } =
   Mocha.Runner.constants;
 
 /** Whatever failed: of what is not a test, the error may know the file. */
@@ -33,17 +33,23 @@ class CoreReporter extends Mocha.reporters.Base {
       this.#count(test, 'failed', error.file);
       this.#report.problems.push(`${test.titlePath().join(' > ')}\n${describeError(error)}`);
     });
+    // A file that works in its hooks is slow too, and must not start last.
+    runner.on(EVENT_HOOK_END, hook => this.#addTime(hook, hook.file));
     runner.on(EVENT_RUN_END, () => this.#end());
   }
 
   #count(test: Mocha.Runnable, key: 'passed' | 'failed' | 'skipped', file = test.file): void {
+    this.#addTime(test, file);
+    this.#report[key] += 1;
+  }
+
+  #addTime({ duration = 0 }: Mocha.Runnable, file: string | undefined): void {
     if (file !== undefined) {
       const next = fromRoot(file);
       if (this.#file !== undefined && next !== this.#file) this.#tell(this.#file);
       this.#file = next;
     }
-    this.#report[key] += 1;
-    this.#report.ms += test.duration ?? 0;
+    this.#report.ms += duration;
   }
 
   #tell(file: string): void {
